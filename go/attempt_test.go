@@ -19,16 +19,16 @@ import (
 
 // The last release whose agent supports neither Quorate-Lease-Id nor GET /holder. The Makefile selects tests of old
 // releases by the version in their names, such as v0_1_0.
-const earlierAgent = "a473ba2"
+const oldestRelease = "0.1.0"
 
-const lastRelease = "a3c748b4"
+const lastRelease = "0.4.0"
 
-type takeFunc func(*quorate.Client, context.Context, string, ...quorate.Option) (*quorate.Lease, error)
+type acquireFunc func(*quorate.Client, context.Context, string, ...quorate.Option) (*quorate.Lease, error)
 
-var takes = []takeFunc{(*quorate.Client).Lock, (*quorate.Client).TryLock, (*quorate.Client).Campaign}
+var acquireFuncs = []acquireFunc{(*quorate.Client).Lock, (*quorate.Client).TryLock, (*quorate.Client).Campaign}
 
 // relayFixture is an agent, and a client that reaches it through a fault-injecting relay.
-type relayed struct {
+type relayFixture struct {
 	agent   *testbed.Agent
 	network testbed.Network
 	client  *quorate.Client
@@ -45,10 +45,10 @@ func (l logLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func newRelayed(t *testing.T, ctx context.Context, of *testbed.Voters, name string) *relayed {
-	r := &relayed{agent: of.StartAgent(t, name), log: make(logLines, 10)}
+func newRelayFixture(t *testing.T, ctx context.Context, servers *testbed.Voters, name string) *relayFixture {
+	r := &relayFixture{agent: servers.StartAgent(t, name), log: make(logLines, 10)}
 	// New voters grant no lease for one TTL.
-	testbed.Check(t, held(t)(clientOf(t, r.agent).Lock(ctx, name)).Release())
+	testbed.Check(t, mustAcquire(t)(clientOf(t, r.agent).Lock(ctx, name)).Release())
 	var err error
 	r.client, err = quorate.New(quorate.Config{Address: r.network.Relay(t, r.agent.Socket), Logger: slog.New(slog.NewTextHandler(r.log, nil))})
 	testbed.Check(t, err)
@@ -56,13 +56,13 @@ func newRelayed(t *testing.T, ctx context.Context, of *testbed.Voters, name stri
 }
 
 // interceptOnce calls allow for the next chunk that contains substring. If allow returns false, the connection breaks.
-func (r *relayed) once(words string, act func() bool) {
+func (r *relayFixture) interceptOnce(substring string, allow func() bool) {
 	var isDone atomic.Bool
-	r.network.Intercept(func(data string) bool { return !strings.Contains(data, words) || isDone.Swap(true) || act() })
+	r.network.Intercept(func(data string) bool { return !strings.Contains(data, substring) || isDone.Swap(true) || allow() })
 }
 
-// becomesIdle checks that all leases are released, and that none had to expire.
-func (r *relayed) becomesIdle(t *testing.T) {
+// expectNoLeases checks that all leases are released, and that none had to expire.
+func (r *relayFixture) expectNoLeases(t *testing.T) {
 	t.Helper()
 	testbed.Eventually(t, "an agent without leases and waiters", func() bool {
 		for _, series := range []string{`held{kind="lock"}`, `held{kind="campaign"}`, `waiting{kind="lock"}`, `waiting{kind="campaign"}`} {
@@ -79,84 +79,84 @@ func (r *relayed) becomesIdle(t *testing.T) {
 	}
 }
 
-func withEachAgent(t *testing.T, test func(t *testing.T, ctx context.Context, r *relayed, name string)) {
+func withEachAgent(t *testing.T, test func(t *testing.T, ctx context.Context, r *relayFixture, name string)) {
 	t.Parallel()
-	t.Run("present", func(t *testing.T) {
-		ctx, name := begin(t)
-		test(t, ctx, newRelayed(t, ctx, voters, name), name)
+	t.Run("current", func(t *testing.T) {
+		ctx, name := setUp(t)
+		test(t, ctx, newRelayFixture(t, ctx, voters, name), name)
 	})
-	for _, commit := range []string{lastRelease, "00119d87", "fff6d756", earlierAgent} {
-		t.Run(commit, func(t *testing.T) {
-			ctx, name := begin(t)
-			test(t, ctx, newRelayed(t, ctx, voters.Released(t, commit), name), name)
+	for _, version := range []string{lastRelease, "0.3.0", "0.2.0", oldestRelease} {
+		t.Run("v"+strings.ReplaceAll(version, ".", "_"), func(t *testing.T) {
+			ctx, name := setUp(t)
+			test(t, ctx, newRelayFixture(t, ctx, voters.WithRelease(t, version), name), name)
 		})
 	}
 }
 
-func TestACallThatIsCancelledWhileItsGrantIsOnItsWayLeavesTheNameFree(t *testing.T) {
-	withEachAgent(t, func(t *testing.T, ctx context.Context, r *relayed, name string) {
+func TestCancelDuringGrantLeaksNoLease(t *testing.T) {
+	withEachAgent(t, func(t *testing.T, ctx context.Context, r *relayFixture, name string) {
 		// In the second round, the client knows whether the agent accepts lease IDs.
 		for range 2 {
-			for _, take := range takes {
+			for _, acquire := range acquireFuncs {
 				waiting, cancel := context.WithCancel(ctx)
 				returned := make(chan struct{})
-				r.once(`"term"`, func() bool { cancel(); <-returned; return true })
-				_, err := take(r.client, waiting, name)
+				r.interceptOnce(`"term"`, func() bool { cancel(); <-returned; return true })
+				_, err := acquire(r.client, waiting, name)
 				close(returned)
 				if !errors.Is(err, context.Canceled) {
 					t.Fatal(err)
 				}
-				r.becomesIdle(t)
+				r.expectNoLeases(t)
 			}
-			testbed.Check(t, held(t)(r.client.Lock(ctx, name)).Release())
+			testbed.Check(t, mustAcquire(t)(r.client.Lock(ctx, name)).Release())
 		}
 	})
 }
 
-func TestCallsThatAreCancelledAtAnyMomentLeaveTheirNamesFree(t *testing.T) {
-	withEachAgent(t, func(t *testing.T, ctx context.Context, r *relayed, name string) {
+func TestCancelAtAnyMomentLeaksNoLease(t *testing.T) {
+	withEachAgent(t, func(t *testing.T, ctx context.Context, r *relayFixture, name string) {
 		const calls = 90
 		client := clientOf(t, r.agent)
 		for i := range calls {
 			waiting, cancel := context.WithCancel(ctx)
 			time.AfterFunc(time.Duration(i*i)*2*time.Microsecond, cancel)
-			if lease, err := takes[i%len(takes)](client, waiting, fmt.Sprint(name, "-", i)); err == nil {
+			if lease, err := acquireFuncs[i%len(acquireFuncs)](client, waiting, fmt.Sprint(name, "-", i)); err == nil {
 				testbed.Check(t, lease.Release())
 			} else if !errors.Is(err, context.Canceled) {
 				t.Fatal(err)
 			}
 		}
-		r.becomesIdle(t)
+		r.expectNoLeases(t)
 	})
 }
 
-func TestLostMessagesLeaveTheNameFree(t *testing.T) {
-	ctx, name := begin(t)
-	r := newRelayed(t, ctx, voters, name)
+func TestLostMessagesLeakNoLease(t *testing.T) {
+	ctx, name := setUp(t)
+	r := newRelayFixture(t, ctx, voters, name)
 	lose := func() bool { return false }
 
-	r.once(`"term"`, lose)
+	r.interceptOnce(`"term"`, lose)
 	if _, err := r.client.Lock(ctx, name); !errors.Is(err, quorate.ErrUnreachable) {
 		t.Fatal(err)
 	}
-	r.becomesIdle(t)
+	r.expectNoLeases(t)
 
 	// A campaign retries, and must not wait for its own lost lease.
-	r.once(`"term"`, lose)
-	lease := held(t)(r.client.Campaign(ctx, name))
+	r.interceptOnce(`"term"`, lose)
+	lease := mustAcquire(t)(r.client.Campaign(ctx, name))
 
-	r.once("DELETE", lose)
+	r.interceptOnce("DELETE", lose)
 	testbed.Check(t, lease.Release())
-	r.becomesIdle(t)
+	r.expectNoLeases(t)
 }
 
-func TestWhatAnEarlierAgentCannotDoIsSaid_a473ba2(t *testing.T) {
-	ctx, name := begin(t)
-	r := newRelayed(t, ctx, voters.Released(t, earlierAgent), name)
+func TestOldAgentLimitationsAreReported_v0_1_0(t *testing.T) {
+	ctx, name := setUp(t)
+	r := newRelayFixture(t, ctx, voters.WithRelease(t, oldestRelease), name)
 	if _, err := r.client.Holder(ctx, name); !errors.Is(err, errors.ErrUnsupported) || !strings.Contains(err.Error(), "upgrade") {
 		t.Error(err)
 	}
-	r.once(`"term"`, func() bool { return false })
+	r.interceptOnce(`"term"`, func() bool { return false })
 	if _, err := r.client.Lock(ctx, name); !errors.Is(err, quorate.ErrUnreachable) || len(r.log) != 1 {
 		t.Fatal(err, len(r.log))
 	}
@@ -165,25 +165,25 @@ func TestWhatAnEarlierAgentCannotDoIsSaid_a473ba2(t *testing.T) {
 	}
 }
 
-func TestACancelledCallDoesNotWaitForAnAgentThatHangs(t *testing.T) {
-	ctx, name := begin(t)
-	r := newRelayed(t, ctx, voters, name)
+func TestCancelledCallDoesNotWaitForHungAgent(t *testing.T) {
+	ctx, name := setUp(t)
+	r := newRelayFixture(t, ctx, voters, name)
 	waiting, cancel := context.WithCancel(ctx)
 	r.agent.Signal(syscall.SIGSTOP)
-	r.once("POST", func() bool { cancel(); return true })
+	r.interceptOnce("POST", func() bool { cancel(); return true })
 	// A call that had waited for its release would have logged the failure.
 	if _, err := r.client.Lock(waiting, name); !errors.Is(err, context.Canceled) || len(r.log) > 0 {
 		t.Fatal(err, len(r.log))
 	}
 }
 
-func TestHoldersThatShareAClientReleaseOnlyTheirOwnLease(t *testing.T) {
-	ctx, name := begin(t)
-	client, two := clientOf(t, shared), quorate.Limit(2)
-	first := held(t)(client.Lock(ctx, name, two))
-	second := held(t)(client.Lock(first.Context(), name, two))
+func TestSharedClientReleasesOnlyOwnLease(t *testing.T) {
+	ctx, name := setUp(t)
+	client, two := clientOf(t, sharedAgent), quorate.Limit(2)
+	first := mustAcquire(t)(client.Lock(ctx, name, two))
+	second := mustAcquire(t)(client.Lock(first.Context(), name, two))
 	testbed.Check(t, first.Release())
-	third := held(t)(client.Lock(ctx, name, two))
+	third := mustAcquire(t)(client.Lock(ctx, name, two))
 	testbed.Check(t, first.Release())
 	waiting, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 	defer cancel()
@@ -199,11 +199,11 @@ func TestHoldersThatShareAClientReleaseOnlyTheirOwnLease(t *testing.T) {
 	}
 }
 
-func TestHolderNamesTheHolderOrNobody(t *testing.T) {
-	ctx, name := begin(t)
+func TestHolderReturnsLeaderOrNil(t *testing.T) {
+	ctx, name := setUp(t)
 	name += " a+b&c=/é"
 	other := clientOf(t, voters.StartAgent(t, "other"))
-	lease := held(t)(clientOf(t, shared).Campaign(ctx, name))
+	lease := mustAcquire(t)(clientOf(t, sharedAgent).Campaign(ctx, name))
 	if holder, err := other.Holder(ctx, name); holder == nil || *holder != (quorate.Holder{Identity: "shared", Term: lease.Term()}) {
 		t.Fatal(holder, err)
 	}

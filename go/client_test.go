@@ -19,11 +19,11 @@ import (
 )
 
 func TestLocksExcludeEachOtherAndTermsGrow(t *testing.T) {
-	ctx, name := begin(t)
+	ctx, name := setUp(t)
 	var holders, last atomic.Uint64
 	var group sync.WaitGroup
 	overTCP := connect(t, quorate.Config{Address: voters.StartAgent(t, "other").Address})
-	for _, client := range []*quorate.Client{clientOf(t, shared), clientOf(t, shared), overTCP, overTCP} {
+	for _, client := range []*quorate.Client{clientOf(t, sharedAgent), clientOf(t, sharedAgent), overTCP, overTCP} {
 		group.Add(1)
 		go func() {
 			defer group.Done()
@@ -50,17 +50,17 @@ func TestLocksExcludeEachOtherAndTermsGrow(t *testing.T) {
 	group.Wait()
 }
 
-func TestANameIsHeldAfterItsWorkUnlessThatHasFailed(t *testing.T) {
-	ctx, name := begin(t)
-	client, hold := clientOf(t, shared), quorate.HoldAtLeast(time.Hour)
+func TestHoldAtLeastAppliesOnlyAfterSuccess(t *testing.T) {
+	ctx, name := setUp(t)
+	client, hold := clientOf(t, sharedAgent), quorate.HoldAtLeast(time.Hour)
 	failure := errors.New("failed")
 	if err := client.Lead(ctx, name, func(context.Context) error { return failure }, hold); err != failure {
 		t.Fatal(err)
 	}
-	if err := held(t)(client.Lock(ctx, name, hold)).ReleaseNow(); err != nil {
+	if err := mustAcquire(t)(client.Lock(ctx, name, hold)).ReleaseNow(); err != nil {
 		t.Fatal(err)
 	}
-	if err := held(t)(client.Lock(ctx, name, hold)).Release(); err != nil {
+	if err := mustAcquire(t)(client.Lock(ctx, name, hold)).Release(); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := client.TryLock(ctx, name); !errors.Is(err, quorate.ErrLocked) {
@@ -68,9 +68,9 @@ func TestANameIsHeldAfterItsWorkUnlessThatHasFailed(t *testing.T) {
 	}
 }
 
-func TestARefusalSaysWhoHoldsTheName(t *testing.T) {
-	ctx, name := begin(t)
-	lease := held(t)(clientOf(t, shared).Lock(ctx, name))
+func TestErrLockedNamesHolder(t *testing.T) {
+	ctx, name := setUp(t)
+	lease := mustAcquire(t)(clientOf(t, sharedAgent).Lock(ctx, name))
 	other := clientOf(t, voters.StartAgent(t, "other"))
 	_, err := other.TryLock(ctx, name)
 	var agentErr *quorate.Error
@@ -89,21 +89,21 @@ func TestARefusalSaysWhoHoldsTheName(t *testing.T) {
 	})
 }
 
-func TestALimitGivesSlots(t *testing.T) {
-	ctx, name := begin(t)
-	client := clientOf(t, shared)
-	one := held(t)(client.Lock(ctx, name, quorate.Limit(2)))
-	two := held(t)(client.Lock(ctx, name, quorate.Limit(2)))
+func TestLimitAssignsDistinctSlots(t *testing.T) {
+	ctx, name := setUp(t)
+	client := clientOf(t, sharedAgent)
+	one := mustAcquire(t)(client.Lock(ctx, name, quorate.Limit(2)))
+	two := mustAcquire(t)(client.Lock(ctx, name, quorate.Limit(2)))
 	if _, err := client.TryLock(ctx, name, quorate.Limit(2)); !errors.Is(err, quorate.ErrLocked) || one.Slot()+two.Slot() != 1 {
 		t.Fatal(one, two, err)
 	}
 }
 
-func TestALeaseOutlivesItsTTLAndTheContextOfItsWait(t *testing.T) {
-	ctx, name := begin(t)
+func TestLeaseOutlivesTTLAndAcquireContext(t *testing.T) {
+	ctx, name := setUp(t)
 	type key struct{}
 	waiting, cancel := context.WithCancel(context.WithValue(ctx, key{}, "kept"))
-	lease := held(t)(clientOf(t, shared).Lock(waiting, name))
+	lease := mustAcquire(t)(clientOf(t, sharedAgent).Lock(waiting, name))
 	cancel()
 	time.Sleep(11 * time.Second)
 	if term, err := quorate.Term(lease.Context()); err != nil || term != lease.Term() || lease.Context().Value(key{}) != "kept" {
@@ -111,30 +111,30 @@ func TestALeaseOutlivesItsTTLAndTheContextOfItsWait(t *testing.T) {
 	}
 }
 
-func TestWhatCannotWorkFailsAtOnceAndSaysWhy(t *testing.T) {
-	ctx, name := begin(t)
-	client := clientOf(t, shared)
-	missing := connect(t, quorate.Config{Socket: filepath.Join(testbed.Folder(t), "missing.sock")})
-	fails := func(_ any, err error) error { return err }
-	for words, err := range map[string]error{
-		"HOST:PORT":    fails(quorate.New(quorate.Config{Address: "http://localhost:9797"})),
-		"one of them":  fails(quorate.New(quorate.Config{Address: "localhost:9797", Socket: "agent.sock"})),
-		"missing.sock": fails(missing.Lock(ctx, name)),
-		"ttlMs":        fails(client.Campaign(ctx, name, quorate.TTL(time.Millisecond))),
-		"HTTP 400":     fails(client.Campaign(ctx, "")),
-		"UTF-8":        fails(client.Lock(ctx, "caf\xe9")),
-		"one leader":   fails(client.Campaign(ctx, name, quorate.Limit(2))),
-		"has no lease": fails(quorate.Term(ctx)),
+func TestInvalidUsageFailsFastWithCause(t *testing.T) {
+	ctx, name := setUp(t)
+	client := clientOf(t, sharedAgent)
+	missing := connect(t, quorate.Config{Socket: filepath.Join(testbed.TempDir(t), "missing.sock")})
+	errorOf := func(_ any, err error) error { return err }
+	for substring, err := range map[string]error{
+		"HOST:PORT":    errorOf(quorate.New(quorate.Config{Address: "http://localhost:9797"})),
+		"one of them":  errorOf(quorate.New(quorate.Config{Address: "localhost:9797", Socket: "agent.sock"})),
+		"missing.sock": errorOf(missing.Lock(ctx, name)),
+		"ttlMs":        errorOf(client.Campaign(ctx, name, quorate.TTL(time.Millisecond))),
+		"HTTP 400":     errorOf(client.Campaign(ctx, "")),
+		"UTF-8":        errorOf(client.Lock(ctx, "caf\xe9")),
+		"one leader":   errorOf(client.Campaign(ctx, name, quorate.Limit(2))),
+		"has no lease": errorOf(quorate.Term(ctx)),
 	} {
-		if err == nil || !strings.Contains(err.Error(), words) {
-			t.Errorf("no %q in: %v", words, err)
+		if err == nil || !strings.Contains(err.Error(), substring) {
+			t.Errorf("no %q in: %v", substring, err)
 		}
 	}
 }
 
-func TestTheTokenIsSent(t *testing.T) {
-	ctx, name := begin(t)
-	file := filepath.Join(testbed.Folder(t), "token")
+func TestRemoteClientAuthenticatesWithToken(t *testing.T) {
+	ctx, name := setUp(t)
+	file := filepath.Join(testbed.TempDir(t), "token")
 	testbed.Check(t, os.WriteFile(file, []byte("a-token-for-this-test\n"), 0o600))
 	agent := voters.StartAgent(t, "guarded", "QUORATE_HTTP_RESIGN_TOKEN_FILE="+file)
 	var agentErr *quorate.Error
@@ -149,7 +149,7 @@ func TestTheTokenIsSent(t *testing.T) {
 }
 
 // Whatever happens to the first holder's agent, its lease has ended before the next holder begins.
-func TestALeaseEndsByItsOwnClock(t *testing.T) {
+func TestLeaseEndsBeforeSuccessorDespiteAgentFault(t *testing.T) {
 	t.Parallel()
 	for fault, cause := range map[string]func(*testing.T, *testbed.Agent, *testbed.Network){
 		"agent hangs":      func(_ *testing.T, a *testbed.Agent, _ *testbed.Network) { a.Signal(syscall.SIGSTOP) },
@@ -166,14 +166,14 @@ func TestALeaseEndsByItsOwnClock(t *testing.T) {
 		},
 	} {
 		t.Run(fault, func(t *testing.T) {
-			ctx, name := begin(t)
+			ctx, name := setUp(t)
 			agent, toAgent := voters.StartAgent(t, "first"), new(testbed.Network)
-			first := held(t)(connect(t, quorate.Config{Address: toAgent.Relay(t, agent.Socket)}).Campaign(ctx, name))
+			first := mustAcquire(t)(connect(t, quorate.Config{Address: toAgent.Relay(t, agent.Socket)}).Campaign(ctx, name))
 			// Unlike the lease's own context, a derived context does not read the clock in Err.
 			work, cancel := context.WithCancel(first.Context())
 			defer cancel()
 			cause(t, agent, toAgent)
-			next := held(t)(clientOf(t, shared).Campaign(ctx, name))
+			next := mustAcquire(t)(clientOf(t, sharedAgent).Campaign(ctx, name))
 			if !isClosed(first.Ended()) || !errors.Is(context.Cause(work), quorate.ErrStopped) || next.Term() <= first.Term() {
 				t.Fatalf("%v begins; %v: ended %v, %v", next, first, isClosed(first.Ended()), context.Cause(work))
 			}
@@ -181,50 +181,50 @@ func TestALeaseEndsByItsOwnClock(t *testing.T) {
 	}
 }
 
-func TestSuspendCounts(t *testing.T) {
-	ctx, name := begin(t)
+func TestLeaseExpiresDuringSuspend(t *testing.T) {
+	ctx, name := setUp(t)
 	agent := voters.StartAgent(t, "suspended")
 	client := clientOf(t, agent)
 	suspend := client.Suspendable()
-	asked, waiting := held(t)(client.Lock(ctx, name)), held(t)(client.Lock(ctx, name+"-too"))
+	polled, waiting := mustAcquire(t)(client.Lock(ctx, name)), mustAcquire(t)(client.Lock(ctx, name+"-too"))
 	suspend(time.Hour)
-	if asked.Context().Err() == nil {
+	if polled.Context().Err() == nil {
 		t.Error("the context has not read the clock")
 	}
-	closes(t, "the end", waiting.Ended())
+	waitForClose(t, "the end", waiting.Ended())
 }
 
 // A time namespace advances only CLOCK_BOOTTIME, as a suspend does.
-func TestTheClockIncludesSuspend(t *testing.T) {
+func TestClockIncludesSuspend(t *testing.T) {
 	t.Parallel()
 	before := quorate.Now()
 	shown := testbed.Start(t, []string{"SHOW_CLOCK=yes"},
-		"unshare", "--user", "--map-root-user", "--time", "--boottime=36000", "--fork", "--kill-child", os.Args[0]).Succeeds(t)
+		"unshare", "--user", "--map-root-user", "--time", "--boottime=36000", "--fork", "--kill-child", os.Args[0]).WaitForSuccess(t)
 	if inside, err := time.ParseDuration(shown); err != nil || inside-before < 10*time.Hour {
 		t.Fatal(before, shown, err)
 	}
 }
 
-func TestAfterALongWaitWorkBeginsWithAFreshPromise(t *testing.T) {
-	ctx, name := begin(t)
-	first := held(t)(clientOf(t, shared).Campaign(ctx, name))
+func TestLeaseIsRenewedAfterLongWait(t *testing.T) {
+	ctx, name := setUp(t)
+	first := mustAcquire(t)(clientOf(t, sharedAgent).Campaign(ctx, name))
 	agent := voters.StartAgent(t, "waiting")
 	client := clientOf(t, agent)
 	suspend := client.Suspendable()
 	go func() {
-		agent.AwaitsCampaign(t)
+		agent.WaitForCampaign(t)
 		suspend(time.Hour)
 		first.Release()
 	}()
-	next := held(t)(client.Campaign(ctx, name))
+	next := mustAcquire(t)(client.Campaign(ctx, name))
 	// Without the initial keep-alive, the client would release this lease as expired, and campaign again.
 	if count := agent.Metric(t, `quorate_lease_wait_seconds_count{kind="campaign"}`); next.Err() != nil || count != "1" {
 		t.Fatal(next.Err(), count)
 	}
 }
 
-func TestLeadHoldsTheLeaseUntilTheWorkHasReturnedAndCampaignsAgain(t *testing.T) {
-	ctx, name := begin(t)
+func TestLeadDrainsWorkThenCampaignsAgain(t *testing.T) {
+	ctx, name := setUp(t)
 	agent := voters.StartAgent(t, "leading")
 	// Lead starts while the agent is down.
 	agent.Signal(syscall.SIGKILL)
@@ -242,11 +242,11 @@ func TestLeadHoldsTheLeaseUntilTheWorkHasReturnedAndCampaignsAgain(t *testing.T)
 	agent.Restart(t)
 	work := <-begun
 	voters.Quorate(t, "resign", "--address", agent.Address, "--for", "1s")
-	closes(t, "the stop", work.Done())
+	waitForClose(t, "the stop", work.Done())
 	// Longer than the validity that the lease had before the stop.
 	short, stop := context.WithTimeout(ctx, 11*time.Second)
 	defer stop()
-	if next, err := clientOf(t, shared).Lock(short, name); err == nil || isClosed(quorate.FromContext(work).Ended()) {
+	if next, err := clientOf(t, sharedAgent).Lock(short, name); err == nil || isClosed(quorate.FromContext(work).Ended()) {
 		t.Fatal("the lease has ended while its work drains: ", next)
 	}
 	close(drained)
@@ -261,17 +261,17 @@ func TestLeadHoldsTheLeaseUntilTheWorkHasReturnedAndCampaignsAgain(t *testing.T)
 
 func TestExitAtEnd(t *testing.T) {
 	t.Parallel()
-	holder := func(t *testing.T, agent *testbed.Agent, variables ...string) *testbed.Process {
-		process := testbed.Start(t, append(variables, "QUORATE_SOCKET="+agent.Socket), os.Args[0])
-		process.Prints(t, "elected")
+	holder := func(t *testing.T, agent *testbed.Agent, env ...string) *testbed.Process {
+		process := testbed.Start(t, append(env, "QUORATE_SOCKET="+agent.Socket), os.Args[0])
+		process.WaitForOutput(t, "elected")
 		return process
 	}
 	t.Run("ends work that ignores its context", func(t *testing.T) {
-		ctx, name := begin(t)
+		ctx, name := setUp(t)
 		agent := voters.StartAgent(t, "first")
 		process := holder(t, agent, "HOLD="+name)
 		agent.Signal(syscall.SIGSTOP)
-		held(t)(clientOf(t, shared).Campaign(ctx, name))
+		mustAcquire(t)(clientOf(t, sharedAgent).Campaign(ctx, name))
 		if _, hasExited := process.Exited(); !hasExited {
 			t.Fatal("the old holder is still running")
 		}
@@ -281,16 +281,16 @@ func TestExitAtEnd(t *testing.T) {
 		}
 	})
 	t.Run("kills a frozen process", func(t *testing.T) {
-		_, name := begin(t)
-		process := holder(t, shared, "HOLD="+name)
+		_, name := setUp(t)
+		process := holder(t, sharedAgent, "HOLD="+name)
 		process.Signal(syscall.SIGSTOP)
 		if end := process.Wait(t); end != "signal: killed" {
 			t.Fatal(end)
 		}
 	})
 	t.Run("spares a process that renews, and one that has released", func(t *testing.T) {
-		_, name := begin(t)
-		processes := []*testbed.Process{holder(t, shared, "HOLD="+name, "RELEASE=yes"), holder(t, shared, "HOLD="+name)}
+		_, name := setUp(t)
+		processes := []*testbed.Process{holder(t, sharedAgent, "HOLD="+name, "RELEASE=yes"), holder(t, sharedAgent, "HOLD="+name)}
 		time.Sleep(11 * time.Second)
 		for _, process := range processes {
 			if _, hasExited := process.Exited(); hasExited {

@@ -8,14 +8,14 @@ import (
 
 func at(ms int) instant { return instant(time.Duration(ms) * time.Millisecond) }
 
-func TestDeadlinesCountFromTheSendingLessOnePercent(t *testing.T) {
+func TestDeadlinesCountFromSendTimeMinusDrift(t *testing.T) {
 	d := newDeadlines(at(500), validity{StopInMs: 6000, EndsInMs: 9000})
 	if d.stop != at(500+5940) || d.end != at(500+8910) {
 		t.Fatalf("%+v", d)
 	}
 }
 
-func TestALateResponseUndoesNoDeadline(t *testing.T) {
+func TestLateRenewalDoesNotUndoPassedDeadline(t *testing.T) {
 	first := newDeadlines(0, validity{StopInMs: 6000, EndsInMs: 9000})
 	next := newDeadlines(at(5000), validity{StopInMs: 6000, EndsInMs: 9000})
 	for _, c := range []struct {
@@ -35,7 +35,7 @@ func TestALateResponseUndoesNoDeadline(t *testing.T) {
 	}
 }
 
-func TestAfterItsOwnStopOnlyAnAgentThatStopsTooMovesTheEnd(t *testing.T) {
+func TestStoppedLeaseExtendsOnlyIfAgentAlsoStops(t *testing.T) {
 	d := newDeadlines(0, validity{StopInMs: 6000, EndsInMs: 9000})
 	d.renew(at(6000), newDeadlines(at(5000), validity{StopInMs: 6000, EndsInMs: 9000}))
 	d.renew(at(7000), newDeadlines(at(7000), validity{StopInMs: 6000, EndsInMs: 9000}))
@@ -48,7 +48,7 @@ func TestAfterItsOwnStopOnlyAnAgentThatStopsTooMovesTheEnd(t *testing.T) {
 	}
 }
 
-func TestAStopIsFinalAndTakesNoEndBack(t *testing.T) {
+func TestStopIsFinalAndKeepsHardDeadline(t *testing.T) {
 	d := newDeadlines(0, validity{StopInMs: 6000, EndsInMs: 9000})
 	d.renew(at(1), newDeadlines(at(1), validity{EndsInMs: 100, Reason: "resigned"}))
 	d.renew(at(2), newDeadlines(at(2), validity{StopInMs: 50, EndsInMs: 100}))

@@ -19,13 +19,13 @@ import (
 var (
 	voters *testbed.Voters
 	// For tests that inject no faults into their agent.
-	shared *testbed.Agent
-	names  atomic.Int64
+	sharedAgent *testbed.Agent
+	names       atomic.Int64
 )
 
 func TestMain(m *testing.M) {
 	if name := os.Getenv("HOLD"); name != "" {
-		hold(name)
+		runHolder(name)
 	}
 	if os.Getenv("SHOW_CLOCK") != "" {
 		fmt.Print(quorate.Now())
@@ -33,13 +33,13 @@ func TestMain(m *testing.M) {
 	}
 	testbed.Main(m, func(t testbed.T) {
 		voters = testbed.StartVoters(t)
-		shared = voters.StartAgent(t, "shared")
-		testbed.Check(t, os.Setenv("QUORATE_SOCKET", shared.Socket))
+		sharedAgent = voters.StartAgent(t, "shared")
+		testbed.Check(t, os.Setenv("QUORATE_SOCKET", sharedAgent.Socket))
 	})
 }
 
 // runHolder is the main function of a child process that holds a lease and ignores its context.
-func hold(name string) {
+func runHolder(name string) {
 	client, err := quorate.New(quorate.Config{})
 	if err != nil {
 		log.Fatal(err)
@@ -56,7 +56,7 @@ func hold(name string) {
 }
 
 // setUp marks the test as parallel. It returns a context with the test timeout, and a unique lock name.
-func begin(t *testing.T) (context.Context, string) {
+func setUp(t *testing.T) (context.Context, string) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), testbed.WaitTimeout)
 	t.Cleanup(cancel)
@@ -76,7 +76,7 @@ func clientOf(t *testing.T, agent *testbed.Agent) *quorate.Client {
 
 // mustAcquire returns a function that checks the result of Lock, TryLock or Campaign, and releases the lease on
 // cleanup.
-func held(t *testing.T) func(*quorate.Lease, error) *quorate.Lease {
+func mustAcquire(t *testing.T) func(*quorate.Lease, error) *quorate.Lease {
 	return func(lease *quorate.Lease, err error) *quorate.Lease {
 		t.Helper()
 		testbed.Check(t, err)
@@ -85,7 +85,7 @@ func held(t *testing.T) func(*quorate.Lease, error) *quorate.Lease {
 	}
 }
 
-func closes(t *testing.T, what string, channel <-chan struct{}) {
+func waitForClose(t *testing.T, what string, channel <-chan struct{}) {
 	t.Helper()
 	testbed.Eventually(t, what, func() bool { return isClosed(channel) })
 }

@@ -38,8 +38,8 @@ func TestMain(m *testing.M) {
 	testbed.Main(m, func(t testbed.T) { voters = testbed.StartVoters(t) })
 }
 
-// subject is a manager with an agent of its own. It has no controllers, and so needs no API server.
-type subject struct {
+// managerFixture is a manager with an agent of its own. It has no controllers, and so needs no API server.
+type managerFixture struct {
 	manager.Manager
 	t      *testing.T
 	name   string
@@ -48,8 +48,8 @@ type subject struct {
 	result chan error
 }
 
-func newSubject(t *testing.T, options ctrl.Options) *subject {
-	s := &subject{t: t, name: fmt.Sprint("manager-", names.Add(1)), result: make(chan error, 1)}
+func newManagerFixture(t *testing.T, options ctrl.Options) *managerFixture {
+	s := &managerFixture{t: t, name: fmt.Sprint("manager-", names.Add(1)), result: make(chan error, 1)}
 	s.agent = voters.StartAgent(t, s.name)
 	options.LeaderElectionID, options.Metrics.BindAddress = s.name, "0"
 	noServer := httptest.NewServer(http.NotFoundHandler())
@@ -62,7 +62,7 @@ func newSubject(t *testing.T, options ctrl.Options) *subject {
 	return s
 }
 
-func (s *subject) start(runnables ...manager.Runnable) (stop func()) {
+func (s *managerFixture) start(runnables ...manager.Runnable) (stop func()) {
 	for _, runnable := range runnables {
 		testbed.Check(s.t, s.Add(runnable))
 	}
@@ -84,21 +84,21 @@ func receive[V any](t *testing.T, channel <-chan V) V {
 
 // blockingRunnable returns a runnable that sends its context to begun, ignores cancellation, and returns the error sent
 // to end.
-func work() (runnable manager.RunnableFunc, begun chan context.Context, end chan error) {
+func blockingRunnable() (runnable manager.RunnableFunc, begun chan context.Context, end chan error) {
 	begun, end = make(chan context.Context, 1), make(chan error, 1)
 	return func(ctx context.Context) error { begun <- ctx; return <-end }, begun, end
 }
 
-type unelected struct{ manager.RunnableFunc }
+type nonLeaderRunnable struct{ manager.RunnableFunc }
 
-func (unelected) NeedLeaderElection() bool { return false }
+func (nonLeaderRunnable) NeedLeaderElection() bool { return false }
 
-func TestAStopCancelsTheLeadersWorkWithoutWaitingForOtherRunnables(t *testing.T) {
+func TestResignCancelsLeaderRunnablesImmediately(t *testing.T) {
 	t.Parallel()
-	s := newSubject(t, ctrl.Options{})
-	leading, begun, end := work()
-	other, _, endOther := work()
-	s.start(leading, unelected{other})
+	s := newManagerFixture(t, ctrl.Options{})
+	leading, begun, end := blockingRunnable()
+	other, _, endOther := blockingRunnable()
+	s.start(leading, nonLeaderRunnable{other})
 	ctx := receive(t, begun)
 	if term, err := quorate.Term(ctx); err != nil || term == 0 {
 		t.Error(term, err)
@@ -115,10 +115,10 @@ func TestAStopCancelsTheLeadersWorkWithoutWaitingForOtherRunnables(t *testing.T)
 	}
 }
 
-func TestARunnableThatFailsReleasesTheLease(t *testing.T) {
+func TestFailedRunnableReleasesLease(t *testing.T) {
 	t.Parallel()
-	s := newSubject(t, ctrl.Options{})
-	leading, begun, end := work()
+	s := newManagerFixture(t, ctrl.Options{})
+	leading, begun, end := blockingRunnable()
 	s.start(leading)
 	lease, failure := quorate.FromContext(receive(t, begun)), errors.New("broken")
 	end <- failure
@@ -127,11 +127,11 @@ func TestARunnableThatFailsReleasesTheLease(t *testing.T) {
 	}
 }
 
-func TestAfterTheGracePeriodTheLeaseIsStillHeld(t *testing.T) {
+func TestLeaseStaysHeldAfterShutdownTimeout(t *testing.T) {
 	t.Parallel()
-	s := newSubject(t, ctrl.Options{GracefulShutdownTimeout: new(100 * time.Millisecond)})
-	stuck, begun, _ := work()
-	failing, _, end := work()
+	s := newManagerFixture(t, ctrl.Options{GracefulShutdownTimeout: new(100 * time.Millisecond)})
+	stuck, begun, _ := blockingRunnable()
+	failing, _, end := blockingRunnable()
 	s.start(stuck, failing)
 	lease := quorate.FromContext(receive(t, begun))
 	// Otherwise ExitAtEnd would terminate the test binary.
@@ -142,27 +142,27 @@ func TestAfterTheGracePeriodTheLeaseIsStillHeld(t *testing.T) {
 	}
 }
 
-func TestAStandbyServesWebhooksAndHasNoTerm(t *testing.T) {
+func TestStandbyServesWebhooksWithoutTerm(t *testing.T) {
 	t.Parallel()
 	// This server only provides a certificate, a client and a free port for the webhook server.
-	lender := httptest.NewTLSServer(nil)
+	tlsServer := httptest.NewTLSServer(nil)
 	certificate := func(config *tls.Config) {
-		config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &lender.TLS.Certificates[0], nil }
+		config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &tlsServer.TLS.Certificates[0], nil }
 	}
-	s := newSubject(t, ctrl.Options{WebhookServer: webhook.NewServer(webhook.Options{
-		Host: "127.0.0.1", Port: lender.Listener.Addr().(*net.TCPAddr).Port, TLSOpts: []func(*tls.Config){certificate},
+	s := newManagerFixture(t, ctrl.Options{WebhookServer: webhook.NewServer(webhook.Options{
+		Host: "127.0.0.1", Port: tlsServer.Listener.Addr().(*net.TCPAddr).Port, TLSOpts: []func(*tls.Config){certificate},
 	})})
 	leader, err := s.client.Campaign(t.Context(), s.name)
 	testbed.Check(t, err)
 	defer leader.Release()
 	s.GetWebhookServer().Register("/validate", http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	leading, begun, _ := work()
-	other, otherBegun, endOther := work()
-	lender.Close()
-	stop := s.start(leading, unelected{other})
-	s.agent.AwaitsCampaign(t)
+	leading, begun, _ := blockingRunnable()
+	other, otherBegun, endOther := blockingRunnable()
+	tlsServer.Close()
+	stop := s.start(leading, nonLeaderRunnable{other})
+	s.agent.WaitForCampaign(t)
 	testbed.Eventually(t, "the webhook", func() bool {
-		response, err := lender.Client().Get(lender.URL + "/validate")
+		response, err := tlsServer.Client().Get(tlsServer.URL + "/validate")
 		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 	})
 	if _, err := quorate.Term(receive(t, otherBegun)); err != quorate.ErrNoLease {

@@ -33,7 +33,7 @@ func (l *slowLock) Update(context.Context, resourcelock.LeaderElectionRecord) er
 	return nil
 }
 
-func TestTheOldLeaseCountsFromTheSendingOfItsLastWrite(t *testing.T) {
+func TestKubeLeaseDeadlinesCountFromSendTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		kubeLease, err := newKubeLease(nil, nil, manager.Options{LeaderElectionResourceLockInterface: &slowLock{}})
 		if err != nil {

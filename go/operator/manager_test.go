@@ -13,21 +13,21 @@ import (
 	"quorate.dev/go/operator"
 )
 
-func TestWrongOptionsSayWhatToChange(t *testing.T) {
+func TestInvalidOptionsSuggestRemedy(t *testing.T) {
 	t.Setenv("QUORATE_SOCKET", "")
-	for words, options := range map[string]ctrl.Options{
+	for substring, options := range map[string]ctrl.Options{
 		"set LeaderElectionID": {},
 		"set QUORATE_SOCKET":   {LeaderElectionID: "ledger"},
 		"AlsoHoldLease":        {LeaderElectionID: "ledger", LeaderElectionResourceLockInterface: &resourcelock.LeaseLock{}},
 	} {
-		if _, err := operator.NewManager(&rest.Config{}, options); err == nil || !strings.Contains(err.Error(), words) {
-			t.Errorf("no %q in: %v", words, err)
+		if _, err := operator.NewManager(&rest.Config{}, options); err == nil || !strings.Contains(err.Error(), substring) {
+			t.Errorf("no %q in: %v", substring, err)
 		}
 	}
 }
 
-func TestOnlyAPlainRequestOutsideOfAPodDoesWithoutAnAgent(t *testing.T) {
-	for _, c := range []struct{ asked, pod, socket, words string }{
+func TestNoAgentModeRequiresOptInOutsidePod(t *testing.T) {
+	for _, c := range []struct{ noAgent, pod, socket, substring string }{
 		{"", "", "", "QUORATE_NO_AGENT=true"},
 		{"false", "", "", "no agent is configured"},
 		{"", "10.96.0.1", "", "inject --agent"},
@@ -39,17 +39,17 @@ func TestOnlyAPlainRequestOutsideOfAPodDoesWithoutAnAgent(t *testing.T) {
 		{"1", "", "", ""},
 		{" \"True\"\r\n", "", "", ""},
 	} {
-		t.Setenv("QUORATE_NO_AGENT", c.asked)
+		t.Setenv("QUORATE_NO_AGENT", c.noAgent)
 		t.Setenv("KUBERNETES_SERVICE_HOST", c.pod)
 		t.Setenv("QUORATE_SOCKET", c.socket)
 		_, err := operator.NewManager(&rest.Config{}, ctrl.Options{LeaderElectionID: "ledger"})
-		if (err == nil) != (c.words == "") || err != nil && !strings.Contains(err.Error(), c.words) {
+		if (err == nil) != (c.substring == "") || err != nil && !strings.Contains(err.Error(), c.substring) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }
 
-func TestAnAgentThatTheProgramNamesIsNotOverridden(t *testing.T) {
+func TestNoAgentModeRejectsConfiguredAgent(t *testing.T) {
 	t.Setenv("QUORATE_NO_AGENT", "true")
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	t.Setenv("QUORATE_SOCKET", "")

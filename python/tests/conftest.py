@@ -25,18 +25,18 @@ ROOT = Path(__file__).parents[2]
 Test = TypeVar("Test", bound=Callable[..., None])
 
 #: The first cells of the rows of docs/libraries/migrating.md that have a test.
-rows_shown: list[str] = []
+covered_rows: list[str] = []
 
 
-def shows(*rows: str) -> Callable[[Test], Test]:
+def covers_rows(*rows: str) -> Callable[[Test], Test]:
     """Mark the table rows of docs/libraries/migrating.md that a test verifies, with the real package on each side."""
-    rows_shown.extend(rows)
+    covered_rows.extend(rows)
     return lambda test: test
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run the installation from source first, because compiling takes longest."""
-    items.sort(key=lambda item: "its source" not in item.name)
+    items.sort(key=lambda item: "installs_from[source]" not in item.name)
 
 
 def eventually(what: str, condition: Callable[[], Any]) -> Any:
@@ -86,9 +86,9 @@ class Server:
         # pytest shows what the server has logged during a test that fails.
         self.process = subprocess.Popen([*command, *settings, *options])
         self.client = redis.Redis(port=self.port, password=password)
-        eventually("the server answers", self.answers)
+        eventually("the server answers", self.responds)
 
-    def answers(self) -> bool:
+    def responds(self) -> bool:
         assert self.process.poll() is None, "the server has ended"
         try:
             return bool(self.client.ping())
@@ -98,7 +98,7 @@ class Server:
     def has_joined(self) -> bool:
         return self.client.hget("quorate:memory", ":waited") is not None
 
-    def end(self) -> None:
+    def stop(self) -> None:
         self.client.close()
         self.process.kill()
         self.process.wait()
@@ -143,23 +143,23 @@ def new_servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[.
 
     yield start
     for server in started:
-        server.end()
+        server.stop()
 
 
 @pytest.fixture(scope="session")
-def one(new_servers: Callable[..., Servers]) -> Servers:
+def one_server(new_servers: Callable[..., Servers]) -> Servers:
     """One shared server, for tests that inject no faults."""
     return new_servers(1)
 
 
 @pytest.fixture(scope="session")
-def three(new_servers: Callable[..., Servers]) -> Servers:
+def three_servers(new_servers: Callable[..., Servers]) -> Servers:
     """Three shared servers, for tests that inject no faults."""
     return new_servers(3)
 
 
 @pytest.fixture
-def event_loop_of_the_thread() -> Iterator[None]:
+def thread_event_loop() -> Iterator[None]:
     """Set an event loop. Python 3.9 needs one to create an asyncio client, and `asyncio.run` unsets it."""
     with closing(asyncio.new_event_loop()) as loop:
         asyncio.set_event_loop(loop)
@@ -167,7 +167,7 @@ def event_loop_of_the_thread() -> Iterator[None]:
         asyncio.set_event_loop(None)
 
 
-@pytest.fixture(params=["one", "three"])
+@pytest.fixture(params=["one_server", "three_servers"])
 def voters(request: pytest.FixtureRequest) -> quorate.Voters:
     """Run the test once with one voter, and once with three."""
     servers: Servers = request.getfixturevalue(request.param)
@@ -183,7 +183,7 @@ class Program(subprocess.Popen[str]):
         command = [sys.executable, "-u", "-W", "ignore:This process (pid=:DeprecationWarning", *program, *arguments]
         super().__init__(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, **options)
 
-    def line(self) -> str:
+    def read_line(self) -> str:
         assert self.stdout is not None
         line = self.stdout.readline()
         if not line:
@@ -191,14 +191,14 @@ class Program(subprocess.Popen[str]):
             pytest.fail(f"the program has ended: {errors}")
         return line.strip()
 
-    def ended(self) -> tuple[int, str]:
+    def wait_for_exit(self) -> tuple[int, str]:
         """Wait for the process, and return its exit code and remaining output."""
         output, errors = self.communicate(timeout=WAIT_TIMEOUT)
         return self.returncode, output + errors
 
 
 @pytest.fixture
-def run() -> Iterator[Callable[..., Program]]:
+def run_python() -> Iterator[Callable[..., Program]]:
     """A factory of Python subprocesses, which are killed after the test."""
     programs: list[Program] = []
 
@@ -214,11 +214,14 @@ def run() -> Iterator[Callable[..., Program]]:
         print(*program.communicate(), sep="")
 
 
-class Operator:
+class Cli:
     """Runs commands of the real `quorate` program on the voters and the key prefix of a test."""
 
     def __init__(self, servers: Servers, prefix: str) -> None:
-        self.flags = [f"--key-prefix={prefix}", *(f"--voter={name}={one.url}" for name, one in zip("abc", servers))]
+        self.flags = [
+            f"--key-prefix={prefix}",
+            *(f"--voter={name}={server.url}" for name, server in zip("abc", servers)),
+        ]
         self.started: list[subprocess.Popen[str]] = []
 
     def start(self, *command: str) -> subprocess.Popen[str]:
@@ -236,19 +239,19 @@ class Operator:
 
 
 @pytest.fixture
-def prefix(one: Servers, three: Servers) -> str:
+def prefix(one_server: Servers, three_servers: Servers) -> str:
     """A unique key prefix that appears to have been in use for a day."""
     name = uuid.uuid4().hex
-    for servers in one, three:
+    for servers in one_server, three_servers:
         for server in servers:
             server.client.copy("quorate:memory", f"{name}:memory")
     return name
 
 
 @pytest.fixture
-def operate(three: Servers, prefix: str) -> Iterator[Operator]:
-    operator = Operator(three, prefix)
-    yield operator
-    for process in operator.started:
+def cli(three_servers: Servers, prefix: str) -> Iterator[Cli]:
+    cli = Cli(three_servers, prefix)
+    yield cli
+    for process in cli.started:
         process.kill()
         process.wait()

@@ -16,7 +16,7 @@ import quorate
 from conftest import WAIT_TIMEOUT, Servers
 
 
-def test_one_has_the_lock(voters: quorate.Voters) -> None:
+def test_async_lock_is_exclusive(voters: quorate.Voters) -> None:
     async def main() -> None:
         async with voters.lock("async") as lease:
             assert lease and await lease.verify()
@@ -56,7 +56,7 @@ def test_hundreds_of_tasks_wait_at_once(voters: quorate.Voters, prefix: str) -> 
 
 
 @pytest.mark.parametrize("is_waiting", [True, False])
-def test_a_cancelled_task_leaves_no_lock(voters: quorate.Voters, is_waiting: bool) -> None:
+def test_cancelled_task_leaks_no_lock(voters: quorate.Voters, is_waiting: bool) -> None:
     name = f"cancelled-{is_waiting}"
 
     async def main() -> None:
@@ -84,7 +84,7 @@ def test_a_cancelled_task_leaves_no_lock(voters: quorate.Voters, is_waiting: boo
     asyncio.run(main())
 
 
-def test_a_timeout_around_it_is_one(voters: quorate.Voters) -> None:
+def test_asyncio_timeout_propagates_and_frees_lock(voters: quorate.Voters) -> None:
     async def main() -> None:
         async with voters.lock("timeout"):
             with pytest.raises(asyncio.TimeoutError):
@@ -99,7 +99,7 @@ def test_a_timeout_around_it_is_one(voters: quorate.Voters) -> None:
 
 
 @pytest.mark.parametrize("is_awaited", [True, False])
-def test_work_is_cancelled_in_time_when_its_lock_is_lost(new_servers: Callable[..., Servers], is_awaited: bool) -> None:
+def test_task_is_cancelled_before_lease_expires(new_servers: Callable[..., Servers], is_awaited: bool) -> None:
     servers = new_servers(1)
 
     async def main() -> None:
@@ -122,7 +122,7 @@ def test_work_is_cancelled_in_time_when_its_lock_is_lost(new_servers: Callable[.
 
 
 @pytest.mark.skipif(sys.version_info >= (3, 12), reason="asyncio drops no cancellation")
-def test_work_that_has_dropped_the_cancellation_is_cancelled_again(new_servers: Callable[..., Servers]) -> None:
+def test_swallowed_cancellation_is_repeated(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(1)
 
     async def main() -> float:
@@ -143,7 +143,7 @@ def test_work_that_has_dropped_the_cancellation_is_cancelled_again(new_servers: 
 
 
 @pytest.mark.skipif(sys.version_info < (3, 11), reason="asyncio does not count who cancels")
-def test_a_cancellation_by_others_during_the_clean_up_is_theirs(new_servers: Callable[..., Servers]) -> None:
+def test_external_cancellation_during_cleanup_propagates(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(1)
 
     async def main() -> None:
@@ -169,9 +169,7 @@ def test_a_cancellation_by_others_during_the_clean_up_is_theirs(new_servers: Cal
 
 
 @pytest.mark.parametrize("is_gathered", [True, False])
-def test_a_loop_of_leaderships_cuts_its_work_and_campaigns_again(
-    new_servers: Callable[..., Servers], is_gathered: bool
-) -> None:
+def test_election_loop_cancels_work_and_campaigns_again(new_servers: Callable[..., Servers], is_gathered: bool) -> None:
     servers = new_servers(1)
 
     async def main() -> None:
@@ -193,7 +191,7 @@ def test_a_loop_of_leaderships_cuts_its_work_and_campaigns_again(
     asyncio.run(main())
 
 
-def test_a_slow_handler_of_logs_does_not_delay_the_cancellation(new_servers: Callable[..., Servers]) -> None:
+def test_slow_log_handler_does_not_delay_cancellation(new_servers: Callable[..., Servers]) -> None:
     class Slow(logging.Handler):
         def emit(self, record: logging.LogRecord) -> None:
             time.sleep(5)
@@ -221,7 +219,7 @@ def test_a_slow_handler_of_logs_does_not_delay_the_cancellation(new_servers: Cal
         logger.removeHandler(handler)
 
 
-def test_a_block_may_be_left_by_another_task(voters: quorate.Voters) -> None:
+def test_block_can_exit_in_another_task(voters: quorate.Voters) -> None:
     lock = voters.lock("moved task")
 
     async def main() -> None:
@@ -236,7 +234,7 @@ def test_a_block_may_be_left_by_another_task(voters: quorate.Voters) -> None:
 
 
 @pytest.mark.parametrize("is_waiting", [True, False])
-def test_a_loop_that_ends_leaves_no_lock(voters: quorate.Voters, is_waiting: bool) -> None:
+def test_closed_event_loop_leaks_no_lock(voters: quorate.Voters, is_waiting: bool) -> None:
     name = f"ended-{is_waiting}"
 
     async def work() -> None:

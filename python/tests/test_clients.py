@@ -30,13 +30,13 @@ PASSWORD, ENCODED = "s3cret /?#@:&+%ä", "s3cret%20%2F%3F%23%40%3A%26%2B%25%C3%A
 LOGIN: dict[str, Any] = {"username": "shop", "password": PASSWORD, "db": 3}
 BUILT_IN, DJANGO_REDIS = "django.core.cache.backends.redis.RedisCache", "django_redis.cache.RedisCache"
 
-pytestmark = pytest.mark.usefixtures("event_loop_of_the_thread")
+pytestmark = pytest.mark.usefixtures("thread_event_loop")
 
 if not settings.configured:
     settings.configure()
 
 
-class Guarded(Server):
+class AuthServer(Server):
     """A server that accepts only the user in `LOGIN`, over TCP, a Unix socket, or TLS with a client certificate."""
 
     def __init__(self, folder: Path) -> None:
@@ -46,7 +46,7 @@ class Guarded(Server):
         super().__init__(folder, "--unixsocket", self.socket, *certificate.options(self.tls_port))
         self.address: dict[str, Any] = {"host": "127.0.0.1", "port": self.port}
 
-    def guard(self) -> None:
+    def require_login(self) -> None:
         self.client.acl_setuser(
             "shop", True, passwords=[f"+{PASSWORD}"], commands=["+@all"], keys=["*"], channels=["*"]
         )
@@ -57,7 +57,7 @@ class Guarded(Server):
         eventually("it has joined", self.has_joined)
         self.client.hset("quorate:memory", ":waited", 24 * 3600 * 1000)
 
-    def gets_locks_of(self, server: object) -> None:
+    def assert_reached_by(self, server: object) -> None:
         voters, name = quorate.Voters(server), uuid.uuid4().hex
         assert repr(voters) == "<Voters a>"
         with pickle.loads(pickle.dumps(voters)).lock(name, wait=WAIT_TIMEOUT):
@@ -65,109 +65,116 @@ class Guarded(Server):
 
 
 @pytest.fixture(scope="module")
-def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Guarded]:
-    server = Guarded(tmp_path_factory.mktemp("guarded"))
+def auth_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[AuthServer]:
+    server = AuthServer(tmp_path_factory.mktemp("guarded"))
     try:
-        server.guard()
+        server.require_login()
         yield server
     finally:
-        server.end()
+        server.stop()
 
 
-def test_urls_lead_where_they_lead_redis_py(guarded: Guarded) -> None:
+def test_urls_resolve_as_in_redis_py(auth_server: AuthServer) -> None:
     harmless = "socket_timeout=30&decode_responses=True&protocol=3&health_check_interval=30&client_name=shop"
-    socket = guarded.socket.replace(" ", "%20")
+    socket = auth_server.socket.replace(" ", "%20")
     for url in (
-        f"{guarded.url}?db=3&username=shop&password={ENCODED.replace('%20', '+')}&{harmless}",
+        f"{auth_server.url}?db=3&username=shop&password={ENCODED.replace('%20', '+')}&{harmless}",
         f"unix://shop@{socket}?db=3&password={ENCODED}",
         f"unix://shop:{ENCODED}@{socket}?db=3",
     ):
         with redis.Redis.from_url(url) as client:
             assert client.exists("quorate:memory")
-        guarded.gets_locks_of(url)
-        guarded.gets_locks_of(client)
-    guarded.gets_locks_of(f"valkey://shop:{ENCODED}@127.0.0.1:{guarded.port}/3")
+        auth_server.assert_reached_by(url)
+        auth_server.assert_reached_by(client)
+    auth_server.assert_reached_by(f"valkey://shop:{ENCODED}@127.0.0.1:{auth_server.port}/3")
 
 
-def test_clients_and_pools_lead_to_their_server(guarded: Guarded) -> None:
+def test_clients_and_pools_work_as_voters(auth_server: AuthServer) -> None:
     library: Any
     for library in (redis, redis.asyncio, valkey, valkey.asyncio):
-        guarded.gets_locks_of(library.Redis(**guarded.address, **LOGIN, decode_responses=True))
-        guarded.gets_locks_of(library.Redis(unix_socket_path=guarded.socket, **LOGIN))
-        guarded.gets_locks_of(library.BlockingConnectionPool(**guarded.address, **LOGIN))
+        auth_server.assert_reached_by(library.Redis(**auth_server.address, **LOGIN, decode_responses=True))
+        auth_server.assert_reached_by(library.Redis(unix_socket_path=auth_server.socket, **LOGIN))
+        auth_server.assert_reached_by(library.BlockingConnectionPool(**auth_server.address, **LOGIN))
     provider = redis.UsernamePasswordCredentialProvider("shop", PASSWORD)
-    guarded.gets_locks_of(redis.Redis(**guarded.address, db=3, credential_provider=provider))
+    auth_server.assert_reached_by(redis.Redis(**auth_server.address, db=3, credential_provider=provider))
 
 
-def test_certificates_are_taken_over(guarded: Guarded, tmp_path: Path) -> None:
-    files = {"ssl_ca_certs": guarded.certificate, "ssl_certfile": guarded.certificate, "ssl_keyfile": Path(guarded.key)}
-    arguments = {"host": "127.0.0.1", "port": guarded.tls_port, "ssl": True, **files, **LOGIN}
+def test_client_tls_settings_are_used(auth_server: AuthServer, tmp_path: Path) -> None:
+    files = {
+        "ssl_ca_certs": auth_server.certificate,
+        "ssl_certfile": auth_server.certificate,
+        "ssl_keyfile": Path(auth_server.key),
+    }
+    arguments = {"host": "127.0.0.1", "port": auth_server.tls_port, "ssl": True, **files, **LOGIN}
     library: Any
     for library in (redis, redis.asyncio, valkey, valkey.asyncio):
-        guarded.gets_locks_of(library.Redis(**arguments, ssl_cert_reqs=ssl.CERT_REQUIRED))
+        auth_server.assert_reached_by(library.Redis(**arguments, ssl_cert_reqs=ssl.CERT_REQUIRED))
     assert quorate.compat.Redlock([arguments]).lock("tls", 60_000)
 
     both = tmp_path / "both.pem"
-    both.write_text(Path(guarded.certificate).read_text() + Path(guarded.key).read_text())
-    url = f"rediss://shop:{ENCODED}@127.0.0.1:{guarded.tls_port}/3?ssl_certfile={both}&ssl_cert_reqs=required"
-    guarded.gets_locks_of(f"{url}&ssl_ca_certs={both}")
+    both.write_text(Path(auth_server.certificate).read_text() + Path(auth_server.key).read_text())
+    url = f"rediss://shop:{ENCODED}@127.0.0.1:{auth_server.tls_port}/3?ssl_certfile={both}&ssl_cert_reqs=required"
+    auth_server.assert_reached_by(f"{url}&ssl_ca_certs={both}")
     quorate.Voters(url, ca_file=both).lock("two sources", wait=WAIT_TIMEOUT).acquire().release()
     with pytest.raises(quorate.SettingError, match="has ssl_ca_certs, and the settings for TLS name another file"):
-        quorate.Voters(f"{url}&ssl_ca_certs={both}", ca_file=guarded.certificate)
+        quorate.Voters(f"{url}&ssl_ca_certs={both}", ca_file=auth_server.certificate)
 
 
-def test_the_arguments_of_redis_py_are_one_server(one: Servers) -> None:
-    voters = quorate.Voters({"host": "127.0.0.1", "port": one[0].port, "decode_responses": True})
+def test_redis_py_argument_dict_is_one_voter(one_server: Servers) -> None:
+    voters = quorate.Voters({"host": "127.0.0.1", "port": one_server[0].port, "decode_responses": True})
     with voters.lock("by arguments"):
-        assert one.voters().lock("by arguments").locked()
-    assert repr(quorate.Voters({"host": one[0].url})) == "<Voters host>"
+        assert one_server.voters().lock("by arguments").locked()
+    assert repr(quorate.Voters({"host": one_server[0].url})) == "<Voters host>"
 
 
-def test_clients_are_voters_by_name(three: Servers) -> None:
-    voters = quorate.Voters({name: redis.Redis("127.0.0.1", server.port) for name, server in zip("abc", three)})
+def test_dict_of_clients_gives_named_voters(three_servers: Servers) -> None:
+    voters = quorate.Voters({name: redis.Redis("127.0.0.1", server.port) for name, server in zip("abc", three_servers)})
     with voters.lock("by clients"), pytest.raises(quorate.TakenError):
-        three.voters().lock("by clients", wait=0).acquire()
+        three_servers.voters().lock("by clients", wait=0).acquire()
 
 
 @pytest.mark.parametrize(("backend", "option"), [(BUILT_IN, "password"), (DJANGO_REDIS, "PASSWORD")])
-def test_a_cache_of_django_leads_to_its_primary(guarded: Guarded, backend: str, option: str) -> None:
-    urls = [f"redis://shop@127.0.0.1:{guarded.port}/3", *(f"unix://{guarded.socket}-{replica}" for replica in "bc")]
+def test_django_cache_resolves_to_primary(auth_server: AuthServer, backend: str, option: str) -> None:
+    urls = [
+        f"redis://shop@127.0.0.1:{auth_server.port}/3",
+        *(f"unix://{auth_server.socket}-{replica}" for replica in "bc"),
+    ]
     for location in (urls[0], urls, ",".join(urls)):
         entry = {"BACKEND": backend, "LOCATION": location, "OPTIONS": {option: PASSWORD}}
         with override_settings(CACHES={"default": entry}):
             cache.set("written-by-django", 1)
-            assert guarded.client.delete(cache.make_key("written-by-django"))
+            assert auth_server.client.delete(cache.make_key("written-by-django"))
             inner = get_redis_connection() if backend == DJANGO_REDIS else cache._cache
             for server in (cache, caches["default"], settings.CACHES["default"], inner):
-                guarded.gets_locks_of(server)
+                auth_server.assert_reached_by(server)
 
 
-def test_redlock_takes_one_client_without_a_list(guarded: Guarded) -> None:
-    assert quorate.compat.Redlock(guarded.client).lock("no list", 60_000)
-    assert guarded.client.exists("quorate:{no list}:lease")
+def test_redlock_accepts_single_client(auth_server: AuthServer) -> None:
+    assert quorate.compat.Redlock(auth_server.client).lock("no list", 60_000)
+    assert auth_server.client.exists("quorate:{no list}:lease")
 
 
 class Tunnel(redis.Connection):
     """A kind of connection that finds its server by itself."""
 
 
-def secured(**options: Any) -> redis.Redis:
+def tls_client(**options: Any) -> redis.Redis:
     return redis.Redis("redis-a", password=PASSWORD, ssl=True, **options)
 
 
-def of_django(backend: str, location: object, **options: object) -> dict[str, object]:
+def django_cache(backend: str, location: object, **options: object) -> dict[str, object]:
     return {"BACKEND": backend, "LOCATION": location, "OPTIONS": options}
 
 
 URL = f"redis://:{ENCODED}@redis-a"
 
 
-def watched(**options: Any) -> Any:
+def sentinel_client(**options: Any) -> Any:
     library: Any = redis.sentinel
     return library.Sentinel([("redis-a", 26379)], password=PASSWORD, **options)
 
 
-def of_cluster(**options: Any) -> object:
+def cluster_client(**options: Any) -> object:
     return redis.asyncio.RedisCluster("redis-a", 6379, password=PASSWORD, **options)
 
 
@@ -179,41 +186,44 @@ def of_cluster(**options: Any) -> object:
         (lambda: f"{URL}?client_name=x,redis://redis-b", "a primary and its replicas.*only the first"),
         (lambda: f"{URL}?soket_timeout=5", "unknown option, soket_timeout"),
         (lambda: "redis://redis-a?password=a&s3cret=b", "unknown option, number 2"),
-        (lambda: secured(ssl_cert_reqs=None), "ssl_cert_reqs, but Quorate always checks"),
-        (lambda: secured(ssl_cert_reqs=ssl.CERT_NONE), "ssl_cert_reqs, but Quorate always checks"),
-        (lambda: secured(ssl_check_hostname=False), "ssl_check_hostname, but .* server_name"),
-        (lambda: secured(ssl_ca_certs="/nowhere/ca.pem"), "has a file in ssl_ca_certs that"),
-        (lambda: secured(ssl_password=PASSWORD), "ssl_password, but .* decrypt"),
-        (lambda: secured(ssl_min_version=ssl.TLSVersion.TLSv1_3), "ssl_min_version, but"),
-        (lambda: secured(redis_connect_func=print), "redis_connect_func, but .* password_file"),
+        (lambda: tls_client(ssl_cert_reqs=None), "ssl_cert_reqs, but Quorate always checks"),
+        (lambda: tls_client(ssl_cert_reqs=ssl.CERT_NONE), "ssl_cert_reqs, but Quorate always checks"),
+        (lambda: tls_client(ssl_check_hostname=False), "ssl_check_hostname, but .* server_name"),
+        (lambda: tls_client(ssl_ca_certs="/nowhere/ca.pem"), "has a file in ssl_ca_certs that"),
+        (lambda: tls_client(ssl_password=PASSWORD), "ssl_password, but .* decrypt"),
+        (lambda: tls_client(ssl_min_version=ssl.TLSVersion.TLSv1_3), "ssl_min_version, but"),
+        (lambda: tls_client(redis_connect_func=print), "redis_connect_func, but .* password_file"),
         (lambda: redis.Redis("redis-a", credential_provider=redis.CredentialProvider()), "credential_provider, but"),
         (lambda: redis.Redis("redis-a", password="s3cret\ud800"), "must be UTF-8"),
         (lambda: redis.Redis("redis-a/3"), "names a host with other characters"),
         (lambda: redis.ConnectionPool(connection_class=Tunnel), "Tunnel has no host"),
         (lambda: f"redis+cluster://:{ENCODED}@redis-a,redis+cluster://redis-b", "a URL lists several servers"),
-        (watched, "name one, as in sentinel.master_for"),
-        (lambda: watched(force_master_ip="10.0.0.1").master_for("shop"), "force_master_ip is not supported"),
-        (lambda: watched().master_for("shop", credential_provider=redis.CredentialProvider()), "password_file"),
+        (sentinel_client, "name one, as in sentinel.master_for"),
+        (lambda: sentinel_client(force_master_ip="10.0.0.1").master_for("shop"), "force_master_ip is not supported"),
+        (lambda: sentinel_client().master_for("shop", credential_provider=redis.CredentialProvider()), "password_file"),
         (
-            lambda: watched(sentinel_kwargs={"ssl": True, "ssl_ca_certs": "a"}).master_for(
+            lambda: sentinel_client(sentinel_kwargs={"ssl": True, "ssl_ca_certs": "a"}).master_for(
                 "shop", ssl=True, ssl_ca_certs="b"
             ),
             "a different ssl_ca_certs for the Sentinels",
         ),
-        (lambda: watched(sentinel_kwargs={"ssl": True, "ssl_cert_reqs": None}).master_for("shop"), "ssl_cert_reqs"),
-        (lambda: of_cluster(address_remap=print), "address_remap is not supported"),
-        (lambda: of_cluster(credential_provider=redis.CredentialProvider()), "credential_provider, but"),
+        (
+            lambda: sentinel_client(sentinel_kwargs={"ssl": True, "ssl_cert_reqs": None}).master_for("shop"),
+            "ssl_cert_reqs",
+        ),
+        (lambda: cluster_client(address_remap=print), "address_remap is not supported"),
+        (lambda: cluster_client(credential_provider=redis.CredentialProvider()), "credential_provider, but"),
         (lambda: valkey.asyncio.ValkeyCluster("redis-a", 6379), "does not keep the nodes.*redis.cluster://"),
-        (lambda: of_django(DJANGO_REDIS, [URL], CLIENT_CLASS="django_redis.client.ShardClient"), "sharded cache"),
-        (lambda: of_django(BUILT_IN, "redis://:s3cret/@redis-a"), "cannot read the LOCATION"),
-        (lambda: of_django("django.core.cache.backends.locmem.LocMemCache", ""), "uses Redis, not LocMemCache"),
-        (lambda: of_django("no.Such", URL), "BACKEND of the cache cannot be imported"),
+        (lambda: django_cache(DJANGO_REDIS, [URL], CLIENT_CLASS="django_redis.client.ShardClient"), "sharded cache"),
+        (lambda: django_cache(BUILT_IN, "redis://:s3cret/@redis-a"), "cannot read the LOCATION"),
+        (lambda: django_cache("django.core.cache.backends.locmem.LocMemCache", ""), "uses Redis, not LocMemCache"),
+        (lambda: django_cache("no.Such", URL), "BACKEND of the cache cannot be imported"),
         (lambda: {"default": {"BACKEND": BUILT_IN, "LOCATION": URL}}, "whole CACHES setting: pass one entry"),
         (lambda: {"a": {URL: 1}}, "redis-py has no argument"),
         (lambda: None, "not NoneType"),
     ],
 )
-def test_what_cannot_be_honoured_is_refused_without_the_password(make: Callable[[], object], message: str) -> None:
+def test_unsupported_settings_are_rejected_without_leaking_password(make: Callable[[], object], message: str) -> None:
     server = make()
     with pytest.raises(quorate.SettingError, match=message) as refused:
         quorate.Voters(server)

@@ -24,21 +24,21 @@ def module(request: pytest.FixtureRequest) -> ModuleType:
     return module
 
 
-@pytest.fixture(params=["one", "three"])
+@pytest.fixture(params=["one_server", "three_servers"])
 def servers(request: pytest.FixtureRequest) -> Servers:
     """One server, or three as in redlock-py's README."""
     servers: Servers = request.getfixturevalue(request.param)
     return servers
 
 
-def test_a_lock_has_a_validity_a_resource_and_a_key(module: ModuleType, servers: Servers) -> None:
+def test_lock_has_validity_resource_and_key(module: ModuleType, servers: Servers) -> None:
     manager = module.Redlock(connections(servers))
     lock = manager.lock("my_resource_name", 10_000)
     assert 0 < lock.validity <= 10_000 and lock.resource == "my_resource_name" and isinstance(lock.key, bytes)
     manager.unlock(lock)
 
 
-def test_who_comes_second_gets_false_until_it_is_unlocked(module: ModuleType, servers: Servers) -> None:
+def test_held_lock_returns_false_until_unlocked(module: ModuleType, servers: Servers) -> None:
     first, second = (module.Redlock(connections(servers), retry_count=2, retry_delay=0.1) for _ in range(2))
     lock = first.lock("taken", 60_000)
     begun = time.monotonic()
@@ -53,8 +53,8 @@ def test_who_comes_second_gets_false_until_it_is_unlocked(module: ModuleType, se
     second.unlock(again)
 
 
-def test_a_lock_that_nobody_unlocks_ends_after_its_ttl(module: ModuleType, one: Servers) -> None:
-    manager = module.Redlock(connections(one), retry_count=1)
+def test_lock_expires_after_ttl(module: ModuleType, one_server: Servers) -> None:
+    manager = module.Redlock(connections(one_server), retry_count=1)
     begun = time.monotonic()
     lock = manager.lock("ends", 4000)
     while not manager.lock("ends", 4000):
@@ -62,18 +62,18 @@ def test_a_lock_that_nobody_unlocks_ends_after_its_ttl(module: ModuleType, one: 
     assert time.monotonic() - begun >= lock.validity / 1000
 
 
-def test_a_lock_outlives_its_object_and_its_program(
-    module: ModuleType, one: Servers, run: Callable[..., Program]
+def test_lock_outlives_manager_and_process(
+    module: ModuleType, one_server: Servers, run_python: Callable[..., Program]
 ) -> None:
-    assert module.Redlock(connections(one)).lock("no object", 60_000)
-    assert module.Redlock(connections(one), retry_count=1).lock("no object", 60_000) is False
+    assert module.Redlock(connections(one_server)).lock("no object", 60_000)
+    assert module.Redlock(connections(one_server), retry_count=1).lock("no object", 60_000) is False
     code = f"import sys, {module.__name__} as m; print(bool(m.Redlock([sys.argv[1]]).lock('no program', 60_000)))"
-    assert run(code, one[0].url).ended() == (0, "True\n")
-    assert module.Redlock(connections(one), retry_count=1).lock("no program", 60_000) is False
+    assert run_python(code, one_server[0].url).wait_for_exit() == (0, "True\n")
+    assert module.Redlock(connections(one_server), retry_count=1).lock("no program", 60_000) is False
 
 
-def test_threads_share_an_object(module: ModuleType, one: Servers) -> None:
-    manager, other = module.Redlock(connections(one)), module.Redlock(connections(one), retry_count=1)
+def test_manager_is_thread_safe(module: ModuleType, one_server: Servers) -> None:
+    manager, other = module.Redlock(connections(one_server)), module.Redlock(connections(one_server), retry_count=1)
     names = [f"thread-{number}" for number in range(60)]
     with ThreadPoolExecutor(12) as threads:
         locks = list(threads.map(lambda name: manager.lock(name, 60_000), names))
@@ -83,13 +83,13 @@ def test_threads_share_an_object(module: ModuleType, one: Servers) -> None:
         assert all(threads.map(lambda name: manager.lock(name, 60_000), names))
 
 
-def test_a_ttl_that_is_not_an_integer_is_refused(module: ModuleType, one: Servers) -> None:
+def test_non_integer_ttl_is_rejected(module: ModuleType, one_server: Servers) -> None:
     with pytest.raises(ValueError, match="not an integer"):
-        module.Redlock(connections(one)).lock("ttl", 1000.0)
+        module.Redlock(connections(one_server)).lock("ttl", 1000.0)
 
 
-def test_while_a_program_moves_both_exclude_each_other(one: Servers) -> None:
-    old, new = (module.Redlock(connections(one), retry_count=1) for module in (redlock, quorate.compat))
+def test_redlock_py_and_compat_exclude_each_other(one_server: Servers) -> None:
+    old, new = (module.Redlock(connections(one_server), retry_count=1) for module in (redlock, quorate.compat))
     resource = "quorate:{moving}:lease"
     lock = new.lock(resource, 60_000)
     assert lock and not old.lock(resource, 60_000)
@@ -97,7 +97,7 @@ def test_while_a_program_moves_both_exclude_each_other(one: Servers) -> None:
     lock = old.lock(resource, 60_000)
     assert lock and not new.lock(resource, 60_000)
     with pytest.raises(quorate.TakenError, match="an earlier waiter, or by another kind of Redis lock"):
-        one.voters().lock("moving", wait=0).acquire()
+        one_server.voters().lock("moving", wait=0).acquire()
     old.unlock(lock)
 
 
@@ -109,17 +109,17 @@ def test_while_a_program_moves_both_exclude_each_other(one: Servers) -> None:
         ({"password": "a@b", "db": 3, "ssl": True}, "rediss://:a%40b@localhost:6379/3"),
     ],
 )
-def test_arguments_of_redis_py_become_a_url(connection: dict[str, object], url: str) -> None:
+def test_redis_py_arguments_convert_to_url(connection: dict[str, object], url: str) -> None:
     assert url_of(connection) == url
     quorate.compat.Redlock([connection])
 
 
-def test_servers_get_their_names_by_address() -> None:
+def test_voters_are_named_in_address_order() -> None:
     urls = ["redis://:z@redis-a/1?client_name=z@z", "rediss://redis-b", "redis://a:a@redis-c?db=1"]
     assert quorate.compat.Redlock(urls[::-1])._voters._servers == dict(zip("abc", urls))
 
 
-def test_a_user_without_a_password_is_refused() -> None:
+def test_username_without_password_is_rejected() -> None:
     with pytest.raises(quorate.SettingError, match="username needs a password"):
         quorate.compat.Redlock([{"username": "a"}])
 
@@ -140,12 +140,12 @@ def test_a_user_without_a_password_is_refused() -> None:
         (None, "not NoneType"),
     ],
 )
-def test_what_names_no_server_for_certain_is_refused(connection: object, message: str) -> None:
+def test_invalid_server_settings_are_rejected(connection: object, message: str) -> None:
     with pytest.raises(quorate.SettingError, match=message):
         quorate.compat.Redlock([connection])
 
 
-def test_a_pool_in_a_dictionary_names_the_server() -> None:
+def test_connection_pool_argument_selects_server() -> None:
     pool = redis.ConnectionPool(host="redis-a", port=6380, db=2)
     assert url_of({"connection_pool": pool}) == "redis://redis-a:6380/2"
 
@@ -156,7 +156,7 @@ def test_every_argument_of_redis_py_is_known() -> None:
 
 
 @pytest.mark.parametrize("option", [{"ssl_cert_reqs": None}, {"ssl_check_hostname": False}])
-def test_an_argument_that_switches_the_check_of_certificates_off_is_ignored(option: dict[str, object]) -> None:
+def test_compat_ignores_options_that_disable_tls_verification(option: dict[str, object]) -> None:
     server = {"host": "127.0.0.1", "port": 1, "ssl": True, **option}
     quorate.compat.Redlock([server])
     with pytest.raises(quorate.SettingError, match="always checks"):

@@ -14,37 +14,37 @@ import pytest
 import quorate
 from conftest import WAIT_TIMEOUT, Servers
 
-Locking = Callable[[], quorate.Lock]
+LockFactory = Callable[[], quorate.Lock]
 
 
 @pytest.fixture
-def lock(one: Servers, request: pytest.FixtureRequest) -> Locking:
+def lock(one_server: Servers, request: pytest.FixtureRequest) -> LockFactory:
     """A factory of locks on the test's name, each with its own `Voters`. The timeout only ends a failing test."""
-    return lambda: one.voters().lock(request.node.name, wait=WAIT_TIMEOUT)
+    return lambda: one_server.voters().lock(request.node.name, wait=WAIT_TIMEOUT)
 
 
-def take(lock: Locking) -> None:
+def take(lock: LockFactory) -> None:
     with lock():
         pass
 
 
-def in_a_called_function(lock: Locking) -> None:
+def in_a_called_function(lock: LockFactory) -> None:
     with lock():
         take(lock)
 
 
-def on_one_line(lock: Locking) -> None:
+def on_one_line(lock: LockFactory) -> None:
     first, second = lock(), lock()
     with first, second:
         pass
 
 
-def by_acquire(lock: Locking) -> None:
+def by_acquire(lock: LockFactory) -> None:
     with lock().acquire():
         lock().acquire()
 
 
-def in_a_context_manager(lock: Locking) -> None:
+def in_a_context_manager(lock: LockFactory) -> None:
     @contextlib.contextmanager
     def wrapped() -> Iterator[None]:
         with lock():
@@ -54,13 +54,13 @@ def in_a_context_manager(lock: Locking) -> None:
         pass
 
 
-def on_an_exit_stack(lock: Locking) -> None:
+def on_an_exit_stack(lock: LockFactory) -> None:
     with contextlib.ExitStack() as stack:
         for _ in range(2):
             stack.enter_context(lock())
 
 
-def in_a_generator(lock: Locking) -> None:
+def in_a_generator(lock: LockFactory) -> None:
     def rows() -> Iterator[None]:
         with lock():
             yield take(lock)  # type: ignore[func-returns-value]
@@ -68,7 +68,7 @@ def in_a_generator(lock: Locking) -> None:
     list(rows())
 
 
-def in_the_loop_over_a_generator(lock: Locking) -> None:
+def in_the_loop_over_a_generator(lock: LockFactory) -> None:
     def rows() -> Any:
         with lock():
             yield
@@ -78,7 +78,7 @@ def in_the_loop_over_a_generator(lock: Locking) -> None:
             take(lock)
 
 
-def by_recursion(lock: Locking) -> None:
+def by_recursion(lock: LockFactory) -> None:
     @lock()
     def again() -> None:
         again()
@@ -86,7 +86,7 @@ def by_recursion(lock: Locking) -> None:
     again()
 
 
-def in_a_task(lock: Locking) -> None:
+def in_a_task(lock: LockFactory) -> None:
     async def main() -> None:
         async with lock(), lock():
             pass
@@ -94,7 +94,7 @@ def in_a_task(lock: Locking) -> None:
     asyncio.run(main())
 
 
-def injected_into_a_task(lock: Locking) -> None:
+def injected_into_a_task(lock: LockFactory) -> None:
     async def inject(stack: contextlib.AsyncExitStack) -> None:
         await stack.enter_async_context(lock())
 
@@ -106,7 +106,7 @@ def injected_into_a_task(lock: Locking) -> None:
     asyncio.run(main())
 
 
-def in_an_event_loop_inside_of_the_block(lock: Locking) -> None:
+def in_an_event_loop_inside_of_the_block(lock: LockFactory) -> None:
     async def main() -> None:
         await lock()
 
@@ -130,17 +130,17 @@ def in_an_event_loop_inside_of_the_block(lock: Locking) -> None:
         in_an_event_loop_inside_of_the_block,
     ],
 )
-def test_a_wait_inside_its_own_block_is_refused(lock: Locking, nest: Callable[[Locking], None]) -> None:
+def test_nested_acquire_raises_deadlock_error(lock: LockFactory, nest: Callable[[LockFactory], None]) -> None:
     with pytest.raises(quorate.DeadlockError, match="inside its own `with` block") as refused:
         nest(lock)
     assert isinstance(refused.value, quorate.StillHeldError) and isinstance(refused.value, quorate.TakenError)
     take(lock)
 
 
-def test_other_names_servers_prefixes_and_slots_are_not_a_deadlock(one: Servers, three: Servers, prefix: str) -> None:
-    voters = one.voters()
+def test_nesting_unrelated_locks_is_allowed(one_server: Servers, three_servers: Servers, prefix: str) -> None:
+    voters = one_server.voters()
     with voters.lock(7007) as lease:
-        with voters.lock(7008), three.voters().lock(7007), voters.lock(7007, key_prefix=prefix):
+        with voters.lock(7008), three_servers.voters().lock(7007), voters.lock(7007, key_prefix=prefix):
             pass
         with voters.lock(7007, limit=2), pytest.raises(quorate.DeadlockError), voters.lock(7007, limit=2, wait=5):
             pass
@@ -151,8 +151,8 @@ def test_other_names_servers_prefixes_and_slots_are_not_a_deadlock(one: Servers,
             pass
 
 
-def test_a_lock_is_refused_inside_a_leadership_of_its_name(one: Servers) -> None:
-    voters = one.voters()
+def test_locking_own_election_raises_deadlock_error(one_server: Servers) -> None:
+    voters = one_server.voters()
     for _ in voters.election("both kinds"):
         with pytest.raises(quorate.DeadlockError):
             voters.lock("both kinds", wait=5).acquire()
@@ -160,7 +160,7 @@ def test_a_lock_is_refused_inside_a_leadership_of_its_name(one: Servers) -> None
 
 
 @pytest.mark.parametrize("is_wrapped", [True, False])
-def test_a_thread_that_has_entered_a_block_for_another_request_waits(lock: Locking, is_wrapped: bool) -> None:
+def test_pool_thread_may_wait_for_injected_lock(lock: LockFactory, is_wrapped: bool) -> None:
     """FastAPI enters injected dependencies in a pool thread, which then serves other requests."""
 
     @contextlib.contextmanager
@@ -183,7 +183,7 @@ def test_a_thread_that_has_entered_a_block_for_another_request_waits(lock: Locki
         pool.submit(take, lock).result()
 
 
-def test_tasks_that_a_block_starts_or_is_entered_for_wait(lock: Locking) -> None:
+def test_child_and_dispatcher_tasks_may_wait_for_lock(lock: LockFactory) -> None:
     @contextlib.asynccontextmanager
     async def wrapped() -> AsyncIterator[None]:
         async with lock():
@@ -215,8 +215,8 @@ def test_tasks_that_a_block_starts_or_is_entered_for_wait(lock: Locking) -> None
     asyncio.run(main())
 
 
-def test_await_of_acquire_fails_at_once_and_names_the_right_way(one: Servers) -> None:
-    lock: Any = one.voters().lock("awaited", wait=WAIT_TIMEOUT)
+def test_awaiting_acquire_raises_type_error_with_remedy(one_server: Servers) -> None:
+    lock: Any = one_server.voters().lock("awaited", wait=WAIT_TIMEOUT)
 
     async def main() -> None:
         # Another thread holds the lock, standing in for another process.
@@ -237,8 +237,8 @@ def test_await_of_acquire_fails_at_once_and_names_the_right_way(one: Servers) ->
 
 
 @pytest.mark.parametrize("is_waiting", [True, False])
-def test_a_call_that_would_block_the_loop_of_the_holder_is_refused(one: Servers, is_waiting: bool) -> None:
-    lock = one.voters().lock(f"blocked loop {is_waiting}")
+def test_blocking_holders_event_loop_raises_deadlock_error(one_server: Servers, is_waiting: bool) -> None:
+    lock = one_server.voters().lock(f"blocked loop {is_waiting}")
 
     async def work() -> None:
         async with lock:
@@ -256,7 +256,7 @@ def test_a_call_that_would_block_the_loop_of_the_holder_is_refused(one: Servers,
     asyncio.run(main())
 
 
-def test_a_block_that_was_handed_on_is_waited_for(lock: Locking) -> None:
+def test_waiting_after_exit_stack_pop_all_is_allowed(lock: LockFactory) -> None:
     def start() -> None:
         with contextlib.ExitStack() as stack:
             stack.enter_context(lock())
@@ -267,7 +267,7 @@ def test_a_block_that_was_handed_on_is_waited_for(lock: Locking) -> None:
     take(lock)
 
 
-def test_a_lease_may_be_the_argument_of_a_call_that_is_awaited(lock: Locking) -> None:
+def test_acquire_result_can_be_passed_to_coroutine(lock: LockFactory) -> None:
     async def use(lease: quorate.Lease) -> None:
         lease.release()
 

@@ -30,11 +30,11 @@ from conftest import Servers
         ),
     ],
 )
-def test_they_run(name: str, one: Servers, capsys: pytest.CaptureFixture[str]) -> None:
+def test_docstring_examples_pass(name: str, one_server: Servers, capsys: pytest.CaptureFixture[str]) -> None:
     names = {
         "quorate": quorate,
-        "url": one[0].url,
-        "voters": one.voters(),
+        "url": one_server[0].url,
+        "voters": one_server.voters(),
         "charge": lambda what, token: print(f"charged {what}"),
     }
     result = doctest.testmod(importlib.import_module(name), extraglobs=names)

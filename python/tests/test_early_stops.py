@@ -24,7 +24,7 @@ def warnings_about(name: str, voters: quorate.Voters, caplog: pytest.LogCaptureF
     return [record.getMessage() for record in records]
 
 
-def test_a_block_that_stops_in_time_warns_once(
+def test_early_stop_warns_once(
     new_servers: Callable[..., Servers], voters: quorate.Voters, caplog: pytest.LogCaptureFixture
 ) -> None:
     servers = new_servers(1)
@@ -39,7 +39,7 @@ def test_a_block_that_stops_in_time_warns_once(
     assert "may be incomplete: the lease was not renewed in time" in stopped
 
 
-def test_a_leader_whose_block_is_cancelled_warns(
+def test_cancelled_leader_logs_warning(
     new_servers: Callable[..., Servers], voters: quorate.Voters, caplog: pytest.LogCaptureFixture
 ) -> None:
     servers = new_servers(1)
@@ -56,7 +56,7 @@ def test_a_leader_whose_block_is_cancelled_warns(
     assert "may be incomplete" in warning
 
 
-def test_the_end_of_hold_at_most_warns(voters: quorate.Voters, caplog: pytest.LogCaptureFixture) -> None:
+def test_exceeding_hold_at_most_logs_warning(voters: quorate.Voters, caplog: pytest.LogCaptureFixture) -> None:
     lease = voters.lock("too-long", hold_at_most=1).acquire()
     assert lease.wait() == "held-too-long"
     lease.release()
@@ -64,7 +64,7 @@ def test_the_end_of_hold_at_most_warns(voters: quorate.Voters, caplog: pytest.Lo
     assert "hold_at_most has passed" in warning
 
 
-def test_a_released_lease_is_false_without_a_warning(voters: quorate.Voters, caplog: pytest.LogCaptureFixture) -> None:
+def test_released_lease_is_false_without_warning(voters: quorate.Voters, caplog: pytest.LogCaptureFixture) -> None:
     with voters.lock("finished") as lease:
         assert lease and lease.wait(timeout=0.01) is None
     assert not lease and not lease.verify() and lease.wait() == "released"

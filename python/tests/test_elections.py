@@ -13,7 +13,7 @@ import quorate
 from conftest import Servers, eventually
 
 
-def test_each_turn_of_the_loop_is_a_leadership_that_is_released_at_its_end(voters: quorate.Voters) -> None:
+def test_election_loop_releases_after_each_iteration(voters: quorate.Voters) -> None:
     terms = []
     for leadership in voters.election("turns"):
         assert leadership
@@ -25,7 +25,7 @@ def test_each_turn_of_the_loop_is_a_leadership_that_is_released_at_its_end(voter
     voters.lock("turns", wait=1).acquire().release()
 
 
-def test_one_leads_and_the_next_one_follows_at_once(voters: quorate.Voters) -> None:
+def test_standby_takes_over_immediately_after_release(voters: quorate.Voters) -> None:
     first, second = (voters.election("order", identity=name, ttl=60) for name in ("first", "second"))
     with first.campaign() as leadership:
         with pytest.raises(quorate.TakenError, match="'order' is held by first") as refused:
@@ -41,7 +41,7 @@ def test_one_leads_and_the_next_one_follows_at_once(voters: quorate.Voters) -> N
             assert next_one.term > leadership.term
 
 
-def test_a_limit_is_one_also_while_another_thread_campaigns(voters: quorate.Voters) -> None:
+def test_campaign_times_out_while_another_thread_campaigns(voters: quorate.Voters) -> None:
     election = voters.election("busy")
     with voters.lock("busy") as lease:
         threading.Thread(target=lambda: election.campaign().release(), daemon=True).start()
@@ -53,19 +53,19 @@ def test_a_limit_is_one_also_while_another_thread_campaigns(voters: quorate.Vote
             assert refused.value.term == lease.term and time.monotonic() - begun < 8
 
 
-def test_a_campaign_without_time_is_one_try(voters: quorate.Voters) -> None:
+def test_campaign_with_zero_wait_tries_once(voters: quorate.Voters) -> None:
     with voters.election("one try").campaign(wait=0) as leadership:
         assert leadership
         with pytest.raises(quorate.TakenError):
             voters.election("one try").campaign(wait=0)
 
 
-def test_a_background_refuses_wrong_settings_at_once(one: Servers) -> None:
+def test_start_rejects_invalid_settings_immediately(one_server: Servers) -> None:
     with pytest.raises(quorate.SettingError, match=r"ttl.* must be whole milliseconds"):
-        one.voters().election("wrong", ttl=0.5).start()
+        one_server.voters().election("wrong", ttl=0.5).start()
 
 
-def test_after_a_loss_the_loop_campaigns_again(new_servers: Callable[..., Servers]) -> None:
+def test_election_loop_campaigns_again_after_loss(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(1)
     terms: list[int] = []
     for leadership in servers.voters().election("lossy", ttl=4):
@@ -80,7 +80,7 @@ def test_after_a_loss_the_loop_campaigns_again(new_servers: Callable[..., Server
     assert terms[1] > terms[0]
 
 
-def test_the_background_leads_for_a_framework(new_servers: Callable[..., Servers]) -> None:
+def test_background_campaign_hands_over_and_recovers(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(1)
     first, second = (servers.voters().election("framework", ttl=4).start() for _ in range(2))
     orders = ((first, second), (second, first))
@@ -103,7 +103,7 @@ def test_the_background_leads_for_a_framework(new_servers: Callable[..., Servers
     servers.voters().lock("framework", wait=1).acquire().release()
 
 
-def test_the_background_campaigns_again_while_its_leadership_is_used(new_servers: Callable[..., Servers]) -> None:
+def test_background_campaign_resumes_while_old_lease_is_used(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(1)
     with servers.voters().election("used", ttl=4) as election:
         leadership = eventually("it leads", lambda: election.leadership)
@@ -116,7 +116,7 @@ def test_the_background_campaigns_again_while_its_leadership_is_used(new_servers
         assert eventually("it leads again", lambda: election.leadership).term > leadership.term
 
 
-def test_threads_that_start_an_election_share_its_background(voters: quorate.Voters) -> None:
+def test_concurrent_starts_share_one_background_campaign(voters: quorate.Voters) -> None:
     for number in range(20):
         election = voters.election(f"shared-{number}")
         threads = [threading.Thread(target=election.start) for _ in range(4)]
@@ -129,7 +129,7 @@ def test_threads_that_start_an_election_share_its_background(voters: quorate.Vot
         voters.lock(f"shared-{number}", wait=5).acquire().release()
 
 
-def test_a_background_that_only_waits_can_be_stopped(voters: quorate.Voters) -> None:
+def test_background_standby_can_be_stopped(voters: quorate.Voters) -> None:
     with voters.lock("waits"):
         election = voters.election("waits").start().start()
         eventually("it knows the leader", election.leader)

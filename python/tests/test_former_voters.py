@@ -10,7 +10,7 @@ import quorate
 from conftest import WAIT_TIMEOUT, Servers, eventually
 
 
-def test_locks_exclude_the_former_list_and_go_on_when_its_server_is_off(new_servers: Callable[..., Servers]) -> None:
+def test_locks_stay_exclusive_and_available_during_voter_change(new_servers: Callable[..., Servers]) -> None:
     old, new = new_servers(1), new_servers(3, is_new=True)
     urls = {name: server.url for name, server in zip("xyz", new)}
     both = pickle.loads(pickle.dumps(quorate.Voters(urls, former_voters=old[0].client)))
@@ -18,11 +18,13 @@ def test_locks_exclude_the_former_list_and_go_on_when_its_server_is_off(new_serv
     with both.lock("invoice", ttl=3, wait=WAIT_TIMEOUT) as lease:
         first = lease.term
         assert old.voters().lock("invoice", ttl=3).locked()
-        eventually("new voters have a floor", lambda: all(one.client.hget("quorate:memory", ":floor") for one in new))
+        eventually(
+            "new voters have a floor", lambda: all(server.client.hget("quorate:memory", ":floor") for server in new)
+        )
     # Simulate `quorate change-voters`.
     for server in new:
         server.client.hset("quorate:memory", mapping={":voters": "3 x,y,z", ":floor": first})
-    old[0].end()
+    old[0].stop()
     with both.lock("invoice", ttl=3, wait=WAIT_TIMEOUT) as lease:
         assert lease.term > first
 
@@ -33,7 +35,7 @@ def test_empty_former_voters_count_as_absent(empty: object) -> None:
 
 
 @pytest.mark.parametrize(
-    ("former", "told"),
+    ("former", "message"),
     [
         ("redis://one", "former_voters must differ from voters"),
         ("redis://:hunter2@two", "give a new server a new name"),
@@ -45,7 +47,7 @@ def test_empty_former_voters_count_as_absent(empty: object) -> None:
         (7, "former_voters: a server must be a URL"),
     ],
 )
-def test_former_voters_that_do_not_fit_are_refused(former: object, told: str) -> None:
-    with pytest.raises(quorate.SettingError, match=told) as refused:
+def test_invalid_former_voters_are_rejected(former: object, message: str) -> None:
+    with pytest.raises(quorate.SettingError, match=message) as refused:
         quorate.Voters("redis://one", former_voters=former)
     assert "hunter2" not in str(refused.value)

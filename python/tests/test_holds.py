@@ -13,7 +13,7 @@ import quorate
 import quorate.testing
 from conftest import WAIT_TIMEOUT, Program, Servers, eventually
 
-BEGIN = """
+PRELUDE = """
 import logging, multiprocessing, sys, time
 import quorate
 voters, name, hold = quorate.Voters(sys.argv[1]), sys.argv[2], float(sys.argv[3])
@@ -26,7 +26,9 @@ def job():
 
 
 @pytest.mark.parametrize("form", ["with", "async with", "decorator", "release", "all", "in memory"])
-def test_the_caller_goes_on(one: Servers, run: Callable[..., Program], form: str) -> None:
+def test_hold_in_background_keeps_lock_without_blocking(
+    one_server: Servers, run_python: Callable[..., Program], form: str
+) -> None:
     # Use a subprocess, because the process would wait for `hold_at_least` at exit.
     code = """
 import asyncio, quorate.testing
@@ -53,11 +55,11 @@ try:
 except quorate.TakenError as error:
     print(type(error).__name__)
 """
-    assert run(BEGIN + code, one[0].url, uuid.uuid4().hex, "600", form).line() == "TakenError"
+    assert run_python(PRELUDE + code, one_server[0].url, uuid.uuid4().hex, "600", form).read_line() == "TakenError"
 
 
-def test_work_that_has_failed_releases_at_once(one: Servers) -> None:
-    lock = one.voters().lock("failed hold", hold_at_least=600, hold_in_background=True)
+def test_failed_work_skips_hold_at_least(one_server: Servers) -> None:
+    lock = one_server.voters().lock("failed hold", hold_at_least=600, hold_in_background=True)
 
     async def main() -> None:
         async with lock:
@@ -71,7 +73,7 @@ def test_work_that_has_failed_releases_at_once(one: Servers) -> None:
     assert not lock.locked()
 
 
-def test_a_hold_in_memory_ends() -> None:
+def test_in_memory_hold_at_least_expires() -> None:
     lock = quorate.testing.Voters().lock("held", wait=WAIT_TIMEOUT, hold_at_least=0.05, hold_in_background=True)
     with lock as first:
         pass
@@ -82,17 +84,19 @@ def test_a_hold_in_memory_ends() -> None:
 @pytest.mark.parametrize(
     "code", ["job()", "multiprocessing.get_context('fork').Process(target=job).start()"], ids=["program", "child"]
 )
-def test_the_hold_outlasts_the_work_and_the_ttl(one: Servers, run: Callable[..., Program], code: str) -> None:
+def test_hold_at_least_outlasts_work_and_ttl(
+    one_server: Servers, run_python: Callable[..., Program], code: str
+) -> None:
     name, hold = uuid.uuid4().hex, 6
-    program = run(BEGIN + code, one[0].url, name, str(hold))
-    begun = float(program.line())
-    assert program.line() == "goes on"
-    with one.voters().lock(name, wait=WAIT_TIMEOUT):
+    program = run_python(PRELUDE + code, one_server[0].url, name, str(hold))
+    begun = float(program.read_line())
+    assert program.read_line() == "goes on"
+    with one_server.voters().lock(name, wait=WAIT_TIMEOUT):
         assert time.monotonic() - begun >= hold
-    assert program.ended() == (0, "")
+    assert program.wait_for_exit() == (0, "")
 
 
-def test_the_end_releases_all_else_first_and_ctrl_c_ends_it(one: Servers, run: Callable[..., Program]) -> None:
+def test_exit_resigns_first_and_ctrl_c_interrupts_hold(one_server: Servers, run_python: Callable[..., Program]) -> None:
     code = """
 class Prints(logging.Handler):
     def emit(self, record):
@@ -103,15 +107,15 @@ leadership = voters.election(name + "-led", ttl=600).campaign()
 job()
 """
     name = uuid.uuid4().hex
-    program = run(BEGIN + code, one[0].url, name, "600")
-    assert "ends once hold_at_least" in [program.line() for _ in range(3)][-1]
-    eventually("it has resigned", lambda: not one.voters().lock(f"{name}-led").locked())
+    program = run_python(PRELUDE + code, one_server[0].url, name, "600")
+    assert "ends once hold_at_least" in [program.read_line() for _ in range(3)][-1]
+    eventually("it has resigned", lambda: not one_server.voters().lock(f"{name}-led").locked())
     assert program.poll() is None
     program.send_signal(signal.SIGINT)
-    assert "its locks expire" in program.line()
-    assert program.ended() == (0, "")
+    assert "its locks expire" in program.read_line()
+    assert program.wait_for_exit() == (0, "")
 
 
-def test_a_program_that_ends_by_ctrl_c_does_not_wait(one: Servers, run: Callable[..., Program]) -> None:
-    program = run(BEGIN + "job(); raise KeyboardInterrupt", one[0].url, uuid.uuid4().hex, "600")
-    assert "KeyboardInterrupt" in program.ended()[1]
+def test_exit_by_ctrl_c_skips_hold_at_least(one_server: Servers, run_python: Callable[..., Program]) -> None:
+    program = run_python(PRELUDE + "job(); raise KeyboardInterrupt", one_server[0].url, uuid.uuid4().hex, "600")
+    assert "KeyboardInterrupt" in program.wait_for_exit()[1]

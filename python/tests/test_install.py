@@ -29,9 +29,9 @@ for leadership in voters.election("installed"):
         # A checkout and a repository. One after the other, because both builds write the same wheel.
         [str(ROOT / "python"), f"git+file://{ROOT}#subdirectory=python"],
     ],
-    ids=["a wheel", "its source"],
+    ids=["wheel", "source"],
 )
-def test_it_is_installed_from(sources: list[str], one: Servers, tmp_path: Path) -> None:
+def test_package_installs_from(sources: list[str], one_server: Servers, tmp_path: Path) -> None:
     # Reuse the build artifacts of the tests.
     built = {"MATURIN_PEP517_ARGS": "--profile dev", "CARGO_TARGET_DIR": str(ROOT / "target")}
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"} | built
@@ -42,6 +42,6 @@ def test_it_is_installed_from(sources: list[str], one: Servers, tmp_path: Path) 
         python = str(folder / "bin/python")
         pip = [sys.executable, "-m", "pip", "--python", python, "install", "--quiet", source]
         subprocess.run(pip, check=True, env=environment)
-        job = [python, "-c", MAIN_JOB, one[0].url]
+        job = [python, "-c", MAIN_JOB, one_server[0].url]
         done = subprocess.run(job, check=True, env=environment, cwd=tmp_path, capture_output=True, text=True)
         assert done.stdout == "True\nTrue True\n"

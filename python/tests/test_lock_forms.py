@@ -21,15 +21,15 @@ import quorate.testing
 from conftest import WAIT_TIMEOUT, Servers, free_port
 
 
-@pytest.fixture(params=["three", "memory"])
+@pytest.fixture(params=["three_servers", "memory"])
 def voters(request: pytest.FixtureRequest) -> quorate.Voters:
     if request.param == "memory":
         return quorate.testing.Voters()
-    servers: Servers = request.getfixturevalue("three")
+    servers: Servers = request.getfixturevalue("three_servers")
     return servers.voters()
 
 
-def test_a_decorated_function_has_the_lock_on_a_name_of_its_arguments(voters: quorate.Voters) -> None:
+def test_decorator_formats_lock_name_from_arguments(voters: quorate.Voters) -> None:
     @voters.lock("{tenant}/invoice-{invoice.id:03}{{x}}", wait=0)
     def pay(invoice: SimpleNamespace, tenant: bytes = b"acme") -> tuple[str, int]:
         """Pays."""
@@ -52,7 +52,7 @@ def test_a_decorated_function_has_the_lock_on_a_name_of_its_arguments(voters: qu
         quorate.current_lease()
 
 
-def test_an_error_shows_the_name_of_a_slot_without_an_escape() -> None:
+def test_error_shows_slot_name_unescaped() -> None:
     voters = quorate.testing.Voters()
     lock = voters.lock("export", limit=2)
     with lock, pytest.raises(quorate.LeaseLostError, match="the lock 'export #1' "), lock as second:
@@ -79,7 +79,7 @@ def test_decorated_coroutines_exclude_each_other_by_name(voters: quorate.Voters)
     assert [len(terms) for terms in asyncio.run(main())] == [2, 2, 1] * 2
 
 
-def test_a_decorator_refuses_what_would_run_without_the_lock() -> None:
+def test_decorator_rejects_generators_and_invalid_templates() -> None:
     voters = quorate.testing.Voters()
 
     def rows(table: object) -> Iterator[None]:
@@ -108,7 +108,7 @@ def test_a_decorator_refuses_what_would_run_without_the_lock() -> None:
         voters.lock(lambda: "name").acquire()
 
 
-def test_a_lock_says_who_has_it(voters: quorate.Voters) -> None:
+def test_lock_reports_holder(voters: quorate.Voters) -> None:
     lock = voters.lock("who has it")
 
     async def ask() -> tuple[bool, quorate.Holder | None]:
@@ -122,17 +122,17 @@ def test_a_lock_says_who_has_it(voters: quorate.Voters) -> None:
     assert (lock.locked(), lock.holder()) == asyncio.run(ask()) == (False, None)
 
 
-def test_the_first_call_is_right_and_silence_is_not_free(one: Servers) -> None:
-    with one.voters().lock("first call") as lease:
-        assert one.voters().lock("first call").locked()
-        assert (holder := one.voters().lock("first call").holder()) and holder.term == lease.term
-    one[0].client.set("quorate:{foreign holder}:lease", "theirs", ex=60)
-    assert one.voters().lock("foreign holder").holder() == (None, None, "foreign holder", 0)
+def test_holder_query_handles_new_client_foreign_lock_and_outage(one_server: Servers) -> None:
+    with one_server.voters().lock("first call") as lease:
+        assert one_server.voters().lock("first call").locked()
+        assert (holder := one_server.voters().lock("first call").holder()) and holder.term == lease.term
+    one_server[0].client.set("quorate:{foreign holder}:lease", "theirs", ex=60)
+    assert one_server.voters().lock("foreign holder").holder() == (None, None, "foreign holder", 0)
     with pytest.raises(quorate.VotersMissingError):
         quorate.Voters(f"redis://127.0.0.1:{free_port()}").lock("first call").locked()
 
 
-def test_several_names_in_any_order_do_not_deadlock(voters: quorate.Voters) -> None:
+def test_lock_all_does_not_deadlock_in_any_order(voters: quorate.Voters) -> None:
     balances = {"left": 0, "right": 0}
 
     def transfer(names: list[str]) -> None:
@@ -146,7 +146,7 @@ def test_several_names_in_any_order_do_not_deadlock(voters: quorate.Voters) -> N
     assert balances == {"left": 12, "right": 12}
 
 
-def test_several_names_are_taken_all_or_none(voters: quorate.Voters) -> None:
+def test_lock_all_acquires_all_or_none(voters: quorate.Voters) -> None:
     with voters.lock("all-2"), pytest.raises(quorate.TakenError, match="all-2"):
         voters.lock_all(["all-1", "all-2"], wait=0).acquire()
     with voters.lock_all(["all-2", "all-1"], wait=WAIT_TIMEOUT) as lease:
@@ -159,7 +159,7 @@ def test_several_names_are_taken_all_or_none(voters: quorate.Voters) -> None:
             voters.lock_all(names).acquire()
 
 
-def test_a_name_is_the_same_in_each_form(voters: quorate.Voters) -> None:
+def test_name_types_normalize_to_same_lock(voters: quorate.Voters) -> None:
     class Kind(str, enum.Enum):
         ORDERS = "kind orders"
 
@@ -184,7 +184,7 @@ def test_a_name_is_the_same_in_each_form(voters: quorate.Voters) -> None:
             voters.lock(name)
 
 
-def test_a_limit_lets_so_many_in(voters: quorate.Voters) -> None:
+def test_limit_caps_concurrent_holders(voters: quorate.Voters) -> None:
     lock, one_try = voters.lock("exports", limit=3, wait=WAIT_TIMEOUT), voters.lock("exports", limit=3, wait=0)
     inside, may_leave = threading.Barrier(4, timeout=WAIT_TIMEOUT), threading.Event()
     names = ["exports", "exports\xa0#1", "exports\xa0#2"]
@@ -216,7 +216,7 @@ def test_a_limit_lets_so_many_in(voters: quorate.Voters) -> None:
 
 
 @pytest.mark.parametrize("is_async", [True, False])
-def test_work_that_hangs_loses_its_lock(voters: quorate.Voters, is_async: bool) -> None:
+def test_hold_at_most_releases_lock_of_hung_work(voters: quorate.Voters, is_async: bool) -> None:
     name = f"hangs {is_async}"
     lock = voters.lock(name, ttl=4, hold_at_most=0.2)
 
@@ -244,6 +244,6 @@ def test_work_that_hangs_loses_its_lock(voters: quorate.Voters, is_async: bool) 
         ({"hold_at_most": 1, "hold_at_least": 2}, "is above hold_at_most"),
     ],
 )
-def test_wrong_settings_are_refused(voters: quorate.Voters, settings: dict[str, Any], text: str) -> None:
+def test_invalid_lock_settings_are_rejected(voters: quorate.Voters, settings: dict[str, Any], text: str) -> None:
     with pytest.raises(quorate.SettingError, match=text):
         voters.lock(**{"name": "settings", **settings}).acquire()

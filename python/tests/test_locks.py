@@ -18,7 +18,7 @@ import quorate
 from conftest import Servers, eventually
 
 
-def test_one_has_the_lock_and_others_are_told_who(voters: quorate.Voters) -> None:
+def test_lock_is_exclusive_and_error_names_holder(voters: quorate.Voters) -> None:
     with voters.lock("one-has-it", identity="first") as first:
         assert first and first.remaining() > 5 and first.verify()
         with pytest.raises(quorate.TakenError, match="'one-has-it' is held by first") as refused:
@@ -30,7 +30,7 @@ def test_one_has_the_lock_and_others_are_told_who(voters: quorate.Voters) -> Non
         assert second.term > first.term
 
 
-def test_who_waits_has_the_lock_as_soon_as_it_is_released(voters: quorate.Voters) -> None:
+def test_waiter_acquires_immediately_after_release(voters: quorate.Voters) -> None:
     # With this TTL, neither polling nor expiry can explain a quick acquisition.
     first = voters.lock("soon", ttl=600).acquire()
     threading.Timer(0.3, first.release).start()
@@ -39,13 +39,13 @@ def test_who_waits_has_the_lock_as_soon_as_it_is_released(voters: quorate.Voters
         assert time.monotonic() - begun < 10
 
 
-def test_an_error_in_the_block_releases_and_goes_on(voters: quorate.Voters) -> None:
+def test_exception_releases_lock_and_propagates(voters: quorate.Voters) -> None:
     with pytest.raises(ZeroDivisionError), voters.lock("error"):
         _ = 1 / 0
     voters.lock("error", wait=0).acquire().release()
 
 
-def test_a_limit_is_one_whatever_the_servers_do(new_servers: Callable[..., Servers]) -> None:
+def test_wait_times_out_when_servers_hang(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(3)
     voters = servers.voters()
     voters.lock("warm").acquire().release()
@@ -58,7 +58,7 @@ def test_a_limit_is_one_whatever_the_servers_do(new_servers: Callable[..., Serve
     assert set(missing.value.missing) == {"a", "b"}
 
 
-def test_who_waits_without_a_limit_is_told_that_servers_are_missing(caplog: pytest.LogCaptureFixture) -> None:
+def test_unbounded_wait_logs_missing_voters(caplog: pytest.LogCaptureFixture) -> None:
     # Reserve a port on which nothing listens.
     with socket.socket() as server:
         server.bind(("127.0.0.1", 0))
@@ -67,7 +67,7 @@ def test_who_waits_without_a_limit_is_told_that_servers_are_missing(caplog: pyte
         eventually("it is told", lambda: "too few voters answer: a (nothing listens" in caplog.text)
 
 
-def test_new_servers_are_an_error_of_their_own_and_are_waited_for(new_servers: Callable[..., Servers]) -> None:
+def test_new_servers_raise_voters_started_error_until_ready(new_servers: Callable[..., Servers]) -> None:
     voters = new_servers(1, is_new=True).voters()
     with pytest.raises(quorate.VotersStartedError, match=r"try again in \d+\.\d s") as young:
         voters.lock("new", wait=0, ttl=60).acquire()
@@ -76,7 +76,7 @@ def test_new_servers_are_an_error_of_their_own_and_are_waited_for(new_servers: C
     voters.lock("new", ttl=2).acquire().release()
 
 
-def test_a_lost_lock_becomes_false_in_time_and_its_block_ends_with_an_error(
+def test_lost_lock_turns_false_early_and_raises_on_exit(
     new_servers: Callable[..., Servers],
 ) -> None:
     servers = new_servers(1)
@@ -96,7 +96,7 @@ def test_a_lost_lock_becomes_false_in_time_and_its_block_ends_with_an_error(
         without_block.release()
 
 
-def test_threads_share_a_lock_and_wait_without_the_interpreter(voters: quorate.Voters) -> None:
+def test_shared_lock_excludes_threads(voters: quorate.Voters) -> None:
     lock = voters.lock("threads")
     inside: list[int] = []
     counts: list[int] = []
@@ -116,7 +116,7 @@ def test_threads_share_a_lock_and_wait_without_the_interpreter(voters: quorate.V
     assert counts == [1] * 8
 
 
-def test_who_has_the_lock_is_told_instead_of_waiting_for_itself(voters: quorate.Voters) -> None:
+def test_reentering_lock_raises_still_held_error(voters: quorate.Voters) -> None:
     lock = voters.lock("again")
     with lock, pytest.raises(quorate.StillHeldError, match="release it before"), lock:
         pass
@@ -124,7 +124,7 @@ def test_who_has_the_lock_is_told_instead_of_waiting_for_itself(voters: quorate.
         pass
 
 
-def test_acquire_and_release_hold_the_lock_in_between(voters: quorate.Voters) -> None:
+def test_lock_is_held_between_acquire_and_release(voters: quorate.Voters) -> None:
     lock = voters.lock("pair")
     lock.acquire()
     with pytest.raises(quorate.TakenError):
@@ -135,14 +135,14 @@ def test_acquire_and_release_hold_the_lock_in_between(voters: quorate.Voters) ->
         lock.release()
 
 
-def test_only_a_lease_says_whether_work_may_go_on(voters: quorate.Voters) -> None:
+def test_lock_and_election_have_no_truth_value(voters: quorate.Voters) -> None:
     with pytest.raises(TypeError, match="check the lease"):
         bool(voters.lock("asked"))
     with pytest.raises(TypeError, match="check its `leadership`"):
         bool(voters.election("asked"))
 
 
-def test_a_lease_has_one_block(voters: quorate.Voters) -> None:
+def test_lease_can_be_entered_only_once(voters: quorate.Voters) -> None:
     with voters.lock("one block").acquire() as lease:
         with pytest.raises(quorate.NotHeldError, match="acquire a new one"), lease:
             pass
@@ -151,7 +151,7 @@ def test_a_lease_has_one_block(voters: quorate.Voters) -> None:
         pass
 
 
-def test_a_block_may_be_left_by_another_thread(voters: quorate.Voters) -> None:
+def test_block_can_exit_in_another_thread(voters: quorate.Voters) -> None:
     lock = voters.lock("moved")
 
     def hold() -> Generator[quorate.Lease, None, None]:
@@ -171,7 +171,7 @@ def test_a_block_may_be_left_by_another_thread(voters: quorate.Voters) -> None:
         lock.__exit__(None, None, None)
 
 
-def test_a_short_job_keeps_its_lock_until_the_others_have_come(voters: quorate.Voters) -> None:
+def test_hold_at_least_runs_short_job_once(voters: quorate.Voters) -> None:
     lock = voters.lock("short job", wait=15, only_if_free=True, hold_at_least=1.5)
 
     def job(delay: float) -> bool:
@@ -196,8 +196,8 @@ def test_a_short_job_keeps_its_lock_until_the_others_have_come(voters: quorate.V
     assert time.monotonic() - begun >= 1.5
 
 
-def test_a_lease_cannot_be_passed_to_another_process(one: Servers) -> None:
-    with one.voters().lock("pickled lease") as lease, pytest.raises(TypeError, match="pass its term instead"):
+def test_lease_cannot_be_pickled(one_server: Servers) -> None:
+    with one_server.voters().lock("pickled lease") as lease, pytest.raises(TypeError, match="pass its term instead"):
         pickle.dumps(lease)
 
 
@@ -215,12 +215,12 @@ def test_a_lease_cannot_be_passed_to_another_process(one: Servers) -> None:
         ({"key_prefix": "a b"}, "key_prefix"),
     ],
 )
-def test_a_wrong_setting_is_named_with_a_remedy(one: Servers, settings: dict[str, object], text: str) -> None:
+def test_setting_error_names_setting_and_remedy(one_server: Servers, settings: dict[str, object], text: str) -> None:
     with pytest.raises(quorate.SettingError, match=text):
-        one.voters().lock(**{"name": "settings", **settings}).acquire()  # type: ignore[arg-type]
+        one_server.voters().lock(**{"name": "settings", **settings}).acquire()  # type: ignore[arg-type]
 
 
-def test_a_wrong_url_is_refused_without_its_password() -> None:
+def test_invalid_voters_are_rejected_without_leaking_password() -> None:
     with pytest.raises(ValueError, match="URL of voter a") as refused:
         quorate.Voters("http://user:secret@host")
     assert "secret" not in str(refused.value)
@@ -243,16 +243,16 @@ def test_a_wrong_url_is_refused_without_its_password() -> None:
         quorate.Voters(["redis://a", "redis://b", "redis://c"])
 
 
-def test_logs_go_to_logging(one: Servers, caplog: pytest.LogCaptureFixture) -> None:
+def test_native_logs_reach_python_logging(one_server: Servers, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, logger="quorate")
     # Locks log hardly anything, and must not silence the elections after them.
-    one.voters().lock("silent").acquire().release()
-    for _ in one.voters().election("logged"):
+    one_server.voters().lock("silent").acquire().release()
+    for _ in one_server.voters().election("logged"):
         break
     eventually("it is logged", lambda: "elected" in caplog.text and "election=logged" in caplog.text)
 
 
-def test_errors_and_voters_can_be_pickled(one: Servers) -> None:
+def test_errors_and_voters_can_be_pickled(one_server: Servers) -> None:
     errors = [
         quorate.TakenError("a", "b", 3),
         quorate.TakenError("a", "b", 3, 0.5, 9.5),
@@ -274,5 +274,5 @@ def test_errors_and_voters_can_be_pickled(one: Servers) -> None:
     for error in errors:
         again = pickle.loads(pickle.dumps(error))
         assert (str(again), vars(again)) == (str(error), vars(error))
-    voters: quorate.Voters = pickle.loads(pickle.dumps(one.voters()))
+    voters: quorate.Voters = pickle.loads(pickle.dumps(one_server.voters()))
     voters.lock("pickled").acquire().release()

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from conftest import ROOT, Program, Servers
 
 
-def is_shown(page: str, name: str, printed: str) -> bool:
+def matches_sample_output(page: str, name: str, printed: str) -> bool:
     """Return whether `printed` matches the page's sample output. Terms may differ, and `…` matches any text."""
     text = (ROOT / "docs" / page).read_text()
     shown = text.split(f"<!-- output: {name} -->\n```console\n")[1].split("\n```")[0]
@@ -17,11 +17,11 @@ def is_shown(page: str, name: str, printed: str) -> bool:
     return re.fullmatch(pattern, printed.strip(), re.DOTALL) is not None
 
 
-def test_the_first_lock_prints_what_the_page_shows(run: Callable[..., Program], one: Servers) -> None:
+def test_first_lock_example_output_matches_manual(run_python: Callable[..., Program], one_server: Servers) -> None:
     code = (ROOT / "docs/libraries/python.md").read_text().split("```python\n")[2].split("```")[0]
     # The holder is killed at the end, and other tests use the page's name on this server.
-    code = code.replace("redis://localhost:6379", one[0].url).replace("invoice-42", "invoice-43")
-    assert is_shown("libraries/python.md", "paying", run(code).line())
-    _, refusal = run(code).ended()
+    code = code.replace("redis://localhost:6379", one_server[0].url).replace("invoice-42", "invoice-43")
+    assert matches_sample_output("libraries/python.md", "paying", run_python(code).read_line())
+    _, refusal = run_python(code).wait_for_exit()
     refusal = refusal.replace(f"by {socket.gethostname()}", "by host-1").replace("invoice-43", "invoice-42")
-    assert is_shown("libraries/python.md", "taken", refusal), refusal
+    assert matches_sample_output("libraries/python.md", "taken", refusal), refusal

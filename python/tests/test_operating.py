@@ -10,36 +10,36 @@ from typing import Any
 
 import pytest
 import quorate
-from conftest import WAIT_TIMEOUT, Operator, Program, Servers, eventually
+from conftest import WAIT_TIMEOUT, Cli, Program, Servers, eventually
 
 Candidate = Callable[..., quorate.Election]
 
 
 @pytest.fixture
-def candidate(three: Servers, prefix: str) -> Candidate:
+def candidate(three_servers: Servers, prefix: str) -> Candidate:
     def make(identity: str, ttl: int = 4, **settings: Any) -> quorate.Election:
-        return three.voters().election("orders", identity=identity, ttl=ttl, key_prefix=prefix, **settings)
+        return three_servers.voters().election("orders", identity=identity, ttl=ttl, key_prefix=prefix, **settings)
 
     return make
 
 
-def test_a_lone_url_is_the_same_voter_as_in_the_program(one: Servers, prefix: str, operate: Operator) -> None:
-    operate.flags = [f"--key-prefix={prefix}", f"--voter={one[0].url}"]
-    election = quorate.Voters(one[0].url).election("orders", identity="python", key_prefix=prefix)
+def test_single_url_shares_election_with_cli(one_server: Servers, prefix: str, cli: Cli) -> None:
+    cli.flags = [f"--key-prefix={prefix}", f"--voter={one_server[0].url}"]
+    election = quorate.Voters(one_server[0].url).election("orders", identity="python", key_prefix=prefix)
     with election.campaign() as leadership:
         job = ["--election=orders", "--listen=127.0.0.1:0", "--on-exit=exit", "--", "printenv", "QUORATE_TERM"]
-        program = operate.start("exec", "--identity=program", *job)
-        eventually("the program stands by", lambda: "program, python" in operate("status", "orders"))
+        program = cli.start("exec", "--identity=program", *job)
+        eventually("the program stands by", lambda: "program, python" in cli("status", "orders"))
         assert program.poll() is None
     assert int(program.communicate(timeout=WAIT_TIMEOUT)[0]) > leadership.term
 
 
-def test_a_switchover_chooses_a_program_and_the_history_says_so(candidate: Candidate, operate: Operator) -> None:
+def test_switchover_elects_target_and_appears_in_history(candidate: Candidate, cli: Cli) -> None:
     first = candidate("first")
     leadership = first.campaign()
     with candidate("second") as second, candidate("third") as third:
-        eventually("it is known", lambda: "third" in operate("status", "--election=orders"))
-        switchover = operate.start("switchover", "--election=orders", "--to=third")
+        eventually("it is known", lambda: "third" in cli("status", "--election=orders"))
+        switchover = cli.start("switchover", "--election=orders", "--to=third")
         with leadership:
             assert leadership.wait(WAIT_TIMEOUT) == "released"
         assert switchover.wait(WAIT_TIMEOUT) == 0
@@ -51,7 +51,7 @@ def test_a_switchover_chooses_a_program_and_the_history_says_so(candidate: Candi
         eventually("the history has both", lambda: history() == [("first", "switchover"), ("third", None)])
 
 
-def test_a_higher_priority_takes_the_leadership_back(candidate: Candidate) -> None:
+def test_higher_priority_candidate_fails_back(candidate: Candidate) -> None:
     leadership = candidate("spare").campaign()
     with candidate("preferred", priority=100, failback_after=1) as preferred:
         with leadership:
@@ -59,9 +59,9 @@ def test_a_higher_priority_takes_the_leadership_back(candidate: Candidate) -> No
         eventually("it leads", lambda: preferred.leadership)
 
 
-def test_a_pause_does_not_wait_for_a_poll(candidate: Candidate, operate: Operator) -> None:
+def test_pause_takes_effect_before_next_poll(candidate: Candidate, cli: Cli) -> None:
     with candidate("only", ttl=60).campaign() as leadership:
-        pause = operate.start("pause", "--election=orders", "--for=1h")
+        pause = cli.start("pause", "--election=orders", "--for=1h")
         # The next poll is 10 s after the start.
         assert leadership.wait(7) == "released"
     assert pause.wait(WAIT_TIMEOUT) == 0
@@ -77,41 +77,43 @@ def test_a_pause_does_not_wait_for_a_poll(candidate: Candidate, operate: Operato
     ],
     ids=["kept", "dropped", "background", "set"],
 )
-def test_a_program_that_ends_leaves_its_last_notes(
-    run: Callable[..., Program], three: Servers, prefix: str, operate: Operator, code: str
+def test_exit_records_history_and_deregisters_candidate(
+    run_python: Callable[..., Program], three_servers: Servers, prefix: str, cli: Cli, code: str
 ) -> None:
     settings = {"identity": "gone", "ttl": 20, "key_prefix": prefix}
-    program = run(f"import time, quorate\nvoters, settings = quorate.Voters({three.urls()}), {settings}\n{code}")
-    assert program.ended() == (0, "")
-    (tenure,) = json.loads(operate("history", "--election=orders", "--output=json"))
+    program = run_python(
+        f"import time, quorate\nvoters, settings = quorate.Voters({three_servers.urls()}), {settings}\n{code}"
+    )
+    assert program.wait_for_exit() == (0, "")
+    (tenure,) = json.loads(cli("history", "--election=orders", "--output=json"))
     assert tenure["identity"] == "gone" and tenure["ended"] in ("resigned", "shutdown")
-    status = json.loads(operate("status", "--election=orders", "--output=json"))
+    status = json.loads(cli("status", "--election=orders", "--output=json"))
     assert status["candidates"] == []
 
 
-def test_a_standby_in_a_daemon_thread_leaves_its_last_notes(
-    run: Callable[..., Program], candidate: Candidate, three: Servers, prefix: str, operate: Operator
+def test_exit_deregisters_standby_in_daemon_thread(
+    run_python: Callable[..., Program], candidate: Candidate, three_servers: Servers, prefix: str, cli: Cli
 ) -> None:
     code = f"""
 import sys, threading, quorate
-election = quorate.Voters({three.urls()}).election("orders", identity="standby", ttl=20, key_prefix={prefix!r})
+election = quorate.Voters({three_servers.urls()}).election("orders", identity="standby", ttl=20, key_prefix={prefix!r})
 threading.Thread(target=election.campaign, daemon=True).start()
 sys.stdin.read()
 """
     with candidate("leader", ttl=20).campaign():
-        program = run(code, stdin=subprocess.PIPE)
+        program = run_python(code, stdin=subprocess.PIPE)
 
         def candidates() -> list[str]:
-            status = json.loads(operate("status", "--election=orders", "--output=json"))
-            return sorted(one["identity"] for one in status["candidates"])
+            status = json.loads(cli("status", "--election=orders", "--output=json"))
+            return sorted(entry["identity"] for entry in status["candidates"])
 
         eventually("it is known", lambda: candidates() == ["leader", "standby"])
-        assert program.ended() == (0, "")
+        assert program.wait_for_exit() == (0, "")
         assert candidates() == ["leader"]
 
 
-def test_an_election_still_works_in_a_later_function_of_atexit(
-    run: Callable[..., Program], one: Servers, prefix: str
+def test_election_works_in_late_atexit_handler(
+    run_python: Callable[..., Program], one_server: Servers, prefix: str
 ) -> None:
     code = f"""
 import atexit
@@ -120,13 +122,13 @@ def last():
     with election.campaign(wait={WAIT_TIMEOUT}) as leadership:
         print(bool(leadership))
 import quorate
-election = quorate.Voters({one[0].url!r}).election("orders", key_prefix={prefix!r})
+election = quorate.Voters({one_server[0].url!r}).election("orders", key_prefix={prefix!r})
 election.campaign().release()
 """
-    assert run(code).ended() == (0, "True\n")
+    assert run_python(code).wait_for_exit() == (0, "True\n")
 
 
-def test_events_follow_an_election_in_a_thread_and_in_a_task(candidate: Candidate) -> None:
+def test_events_support_sync_and_async_iteration(candidate: Candidate) -> None:
     election = candidate("first")
     events, seen = election.events(), candidate("second").events()
     assert next(events) == quorate.Event("orders", "leader-changed", None, None, None, missed=0)
@@ -144,7 +146,7 @@ def test_events_follow_an_election_in_a_thread_and_in_a_task(candidate: Candidat
     assert next(event for event in events if event.kind == "released").reason == "resigned"
 
 
-def test_metrics_count_an_election_while_something_refers_to_it(candidate: Candidate) -> None:
+def test_metrics_report_election_until_dropped(candidate: Candidate) -> None:
     metrics = quorate.Metrics()
     election = candidate("only", metrics=metrics)
     with election.campaign():

@@ -19,7 +19,7 @@ import quorate
 import redis
 import redis.asyncio
 import redis.lock
-from conftest import ROOT, Servers, eventually, rows_shown, shows
+from conftest import ROOT, Servers, covered_rows, covers_rows, eventually
 from redis.backoff import NoBackoff
 from redis.exceptions import LockError, LockNotOwnedError
 from redis.retry import Retry
@@ -38,12 +38,15 @@ def programs() -> list[str]:
 
 
 @pytest.mark.parametrize("program", programs(), ids=lambda program: program.split("(")[0].split("  ")[0])
-def test_a_program_charges_under_a_lock_and_releases_it(program: str, one: Servers, three: Servers) -> None:
-    urls = {"localhost": one[0].url, **{f"redis-{name}": server.url for name, server in zip("abc", three)}}
+def test_migration_examples_acquire_and_release_lock(program: str, one_server: Servers, three_servers: Servers) -> None:
+    urls = {
+        "localhost": one_server[0].url,
+        **{f"redis-{name}": server.url for name, server in zip("abc", three_servers)},
+    }
     program = re.sub(r"redis://([\w-]+):6379", lambda url: urls[url[1]], program)
 
     def locked() -> list[Any]:
-        return [key for server in (*one, *three) for key in server.client.keys("*invoice-42*")]
+        return [key for server in (*one_server, *three_servers) for key in server.client.keys("*invoice-42*")]
 
     charged = []
 
@@ -52,37 +55,37 @@ def test_a_program_charges_under_a_lock_and_releases_it(program: str, one: Serve
 
     names = {
         "charge": charge,
-        "client": one[0].client,
+        "client": one_server[0].client,
         "invoice": 42,
         "pottery": pottery,
         "quorate": quorate,
         # The page's `redis.Redis()` would connect to the machine's default server, so substitute the test's server.
-        "redis": SimpleNamespace(Redis=lambda: one[0].client),
+        "redis": SimpleNamespace(Redis=lambda: one_server[0].client),
         "sleep": time.sleep,
         "uuid4": uuid.uuid4,
-        "voters": three.voters(),
-        **{f"redis_{name}": server.client for name, server in zip("abc", three)},
+        "voters": three_servers.voters(),
+        **{f"redis_{name}": server.client for name, server in zip("abc", three_servers)},
     }
     exec(program, names)
     assert len(charged) == (1 if "import" in program else 2) and all(charged)
     eventually("every server has released it", lambda: not locked())
 
 
-def test_each_row_of_the_page_has_a_test() -> None:
+def test_every_migration_table_row_has_test() -> None:
     importlib.import_module("test_redlock_py")
     rows = re.findall(r"^\| (.+?) \|.*\n(?!\|---)", PAGE, re.MULTILINE)
-    assert sorted(rows) == sorted(rows_shown)
+    assert sorted(rows) == sorted(covered_rows)
 
 
-@shows("Quorate", "redis-py's `Lock`", "redlock-py", "pottery", "`SET NX EX` and a Lua script")
-def test_after_a_pause_each_lock_says_what_the_page_says(one: Servers) -> None:
+@covers_rows("Quorate", "redis-py's `Lock`", "redlock-py", "pottery", "`SET NX EX` and a Lua script")
+def test_lock_behaviour_after_process_pause_matches_manual(one_server: Servers) -> None:
     found = importlib.util.spec_from_file_location("bench_python", ROOT / "bench/python.py")
     assert found is not None and found.loader is not None
     bench: Any = importlib.util.module_from_spec(found)
     found.loader.exec_module(bench)
 
     def row(kind: object) -> str:
-        text: str = bench.row(kind, *bench.measure_pause(kind, one[0].url))
+        text: str = bench.row(kind, *bench.measure_pause(kind, one_server[0].url))
         return text
 
     with ThreadPoolExecutor() as threads:
@@ -90,15 +93,15 @@ def test_after_a_pause_each_lock_says_what_the_page_says(one: Servers) -> None:
     assert "\n".join(rows) in PAGE
 
 
-@shows("`if lock.acquire():` …, `lock.release()`")
-def test_acquire_and_release(one: Servers) -> None:
-    theirs, ours = one[0].client.lock("pair"), one.voters().lock("pair")
+@covers_rows("`if lock.acquire():` …, `lock.release()`")
+def test_acquire_and_release_match_redis_py(one_server: Servers) -> None:
+    theirs, ours = one_server[0].client.lock("pair"), one_server.voters().lock("pair")
     if theirs.acquire():
-        assert one[0].client.lock("pair").acquire(blocking=False) is False
+        assert one_server[0].client.lock("pair").acquire(blocking=False) is False
         theirs.release()
     if ours.acquire():
         with pytest.raises(quorate.TakenError):
-            one.voters().lock("pair", wait=0).acquire()
+            one_server.voters().lock("pair", wait=0).acquire()
         ours.release()
     lease = ours.acquire()
     assert lease
@@ -107,34 +110,34 @@ def test_acquire_and_release(one: Servers) -> None:
     assert not lease
 
 
-@shows("`if client.lock(name, timeout=30).acquire():` without `release()`")
-def test_a_lock_without_a_release_stays_locked(one: Servers) -> None:
-    client = one[0].client
+@covers_rows("`if client.lock(name, timeout=30).acquire():` without `release()`")
+def test_unreleased_lock_stays_held(one_server: Servers) -> None:
+    client = one_server[0].client
     if client.lock("no release", timeout=30).acquire():
         assert 0 < client.pttl("no release") <= 30_000
-    if one.voters().lock("no release").acquire():
+    if one_server.voters().lock("no release").acquire():
         with pytest.raises(quorate.TakenError):
-            one.voters().lock("no release", wait=1).acquire()
+            one_server.voters().lock("no release", wait=1).acquire()
 
 
-def test_with_asyncio_both_are_an_async_with(one: Servers) -> None:
+def test_async_with_matches_redis_py(one_server: Servers) -> None:
     async def main() -> None:
-        client = redis.asyncio.Redis(port=one[0].port)
+        client = redis.asyncio.Redis(port=one_server[0].port)
         async with client, client.lock("async", timeout=30, blocking_timeout=5) as theirs:
             assert await theirs.owned()
-        async with one.voters().lock("async", wait=5) as ours:
+        async with one_server.voters().lock("async", wait=5) as ours:
             assert ours
 
     asyncio.run(main())
 
 
-@shows(
+@covers_rows(
     "`timeout=30`",
     "`lock.extend(…)`, `lock.reacquire()`",
     "`auto_release_time`, `num_extensions`, `extend()`",
 )
-def test_quorate_extends_a_lock_by_itself(one: Servers) -> None:
-    client = one[0].client
+def test_only_quorate_renews_automatically(one_server: Servers) -> None:
+    client = one_server[0].client
 
     def their_locks(ttl: float) -> tuple[redis.lock.Lock, pottery.Redlock]:
         redlock = pottery.Redlock(key="extended", masters={client}, auto_release_time=ttl, num_extensions=1)
@@ -154,7 +157,7 @@ def test_quorate_extends_a_lock_by_itself(one: Servers) -> None:
     with pytest.raises(pottery.TooManyExtensions):
         redlock.extend()
 
-    with one.voters().lock("extended", ttl=4) as lease:
+    with one_server.voters().lock("extended", ttl=4) as lease:
         seen = [lease.remaining()]
 
         def is_extended() -> bool:
@@ -164,19 +167,19 @@ def test_quorate_extends_a_lock_by_itself(one: Servers) -> None:
         eventually("it is extended", is_extended)
 
 
-@shows(
+@covers_rows(
     "`blocking_timeout=5`, `blocking=False`",
     "`LockError` because the time has passed",
     "`acquire(timeout=5)`, `acquire(blocking=False)`",
     "`QuorumNotAchieved`",
 )
-def test_who_waits_in_vain_is_told(one: Servers) -> None:
-    client = one[0].client
+def test_each_library_reports_acquire_timeout(one_server: Servers) -> None:
+    client = one_server[0].client
 
     def redlock(**settings: Any) -> pottery.Redlock:
         return pottery.Redlock(key="in vain", masters={client}, **settings)
 
-    with client.lock("in vain"), redlock(auto_release_time=60), one.voters().lock("in vain", identity="first"):
+    with client.lock("in vain"), redlock(auto_release_time=60), one_server.voters().lock("in vain", identity="first"):
         assert client.lock("in vain", blocking_timeout=0.2).acquire() is False
         assert client.lock("in vain", blocking=False).acquire() is False
         with pytest.raises(LockError, match="within the time"), client.lock("in vain", blocking_timeout=0.2):
@@ -186,21 +189,24 @@ def test_who_waits_in_vain_is_told(one: Servers) -> None:
         with pytest.raises(pottery.QuorumNotAchieved), redlock(context_manager_timeout=0.2):
             pass
         for wait in (3, 0):
-            with pytest.raises(quorate.TakenError, match="held by first"), one.voters().lock("in vain", wait=wait):
+            with (
+                pytest.raises(quorate.TakenError, match="held by first"),
+                one_server.voters().lock("in vain", wait=wait),
+            ):
                 pass
 
 
-@shows("`lock.locked()`")
-def test_anybody_can_ask_whether_a_name_is_locked(one: Servers) -> None:
-    client, voters = one[0].client, one.voters()
+@covers_rows("`lock.locked()`")
+def test_locked_works_for_non_holders(one_server: Servers) -> None:
+    client, voters = one_server[0].client, one_server.voters()
     with client.lock("seen"), voters.lock("seen", identity="host-1"):
-        assert client.lock("seen").locked() and one.voters().lock("seen").locked()
-        assert [holder.identity for holder in one.voters().lock("seen").holders()] == ["host-1"]
+        assert client.lock("seen").locked() and one_server.voters().lock("seen").locked()
+        assert [holder.identity for holder in one_server.voters().lock("seen").holders()] == ["host-1"]
     assert not client.lock("seen").locked() and not voters.lock("seen").locked()
 
 
-@shows("`lock.owned()`", "`locked()`")
-def test_a_lease_is_asked_without_a_request(new_servers: Callable[..., Servers]) -> None:
+@covers_rows("`lock.owned()`", "`locked()`")
+def test_lease_check_needs_no_request(new_servers: Callable[..., Servers]) -> None:
     server = new_servers(1)[0]
     client = redis.Redis(port=server.port, socket_timeout=0.2, retry=Retry(NoBackoff(), 0))
     theirs = client.lock("asked")
@@ -216,8 +222,8 @@ def test_a_lease_is_asked_without_a_request(new_servers: Callable[..., Servers])
         server.process.send_signal(signal.SIGCONT)
 
 
-@shows("`LockNotOwnedError` at the end", "`ReleaseUnlockedLock` at the end")
-def test_quorate_says_before_the_end_that_a_lock_is_lost(new_servers: Callable[..., Servers]) -> None:
+@covers_rows("`LockNotOwnedError` at the end", "`ReleaseUnlockedLock` at the end")
+def test_only_quorate_reports_loss_before_block_exits(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(1)
     client = servers[0].client
     with pytest.raises(LockNotOwnedError), client.lock("lost"):

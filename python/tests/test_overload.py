@@ -16,8 +16,8 @@ TASKS = 1200
 
 
 @pytest.fixture
-def voters(three: Servers) -> quorate.Voters:
-    return three.voters()
+def voters(three_servers: Servers) -> quorate.Voters:
+    return three_servers.voters()
 
 
 @pytest.fixture
@@ -30,7 +30,7 @@ def admission(metrics: quorate.Metrics, what: str) -> int:
     return int(series[f"quorate_admission_{what}"])
 
 
-def test_no_more_locks_are_won_for_an_event_loop_that_does_not_take_them(voters: quorate.Voters, name: str) -> None:
+def test_blocked_event_loop_pauses_lock_acquisition(voters: quorate.Voters, name: str) -> None:
     metrics = quorate.Metrics()
     metrics.watch(voters)
 
@@ -53,15 +53,15 @@ def test_no_more_locks_are_won_for_an_event_loop_that_does_not_take_them(voters:
     asyncio.run(main())
 
 
-def test_a_second_lock_passes_those_who_wait_for_their_first(voters: quorate.Voters, name: str) -> None:
+def test_lock_holders_bypass_admission_queue(voters: quorate.Voters, name: str) -> None:
     holding: set[int] = set()
-    most = 0
+    max_holding = 0
 
     async def transfer(number: int) -> None:
-        nonlocal most
+        nonlocal max_holding
         async with voters.lock(f"{name}-from-{number}", ttl=30):
             holding.add(number)
-            most = max(most, len(holding))
+            max_holding = max(max_holding, len(holding))
             async with voters.lock(f"{name}-to-{number}", ttl=30):
                 holding.remove(number)
 
@@ -69,10 +69,10 @@ def test_a_second_lock_passes_those_who_wait_for_their_first(voters: quorate.Vot
         await asyncio.gather(*map(transfer, range(2 * TASKS)))
 
     asyncio.run(main())
-    assert most < 1.5 * TASKS
+    assert max_holding < 1.5 * TASKS
 
 
-def test_a_wait_that_ends_in_the_queue_blames_this_process(voters: quorate.Voters, name: str) -> None:
+def test_timeout_in_admission_queue_raises_overloaded_error(voters: quorate.Voters, name: str) -> None:
     metrics = quorate.Metrics()
     metrics.watch(voters)
 

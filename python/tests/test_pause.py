@@ -11,18 +11,18 @@ import quorate
 from conftest import ROOT, WAIT_TIMEOUT, Servers, eventually
 
 TTL = 4
-Operator = Callable[..., "subprocess.Popen[bytes]"]
+Cli = Callable[..., "subprocess.Popen[bytes]"]
 
 
 @pytest.fixture
-def election(request: pytest.FixtureRequest, three: Servers) -> quorate.Election:
-    return three.voters().election(request.node.name, ttl=TTL)
+def election(request: pytest.FixtureRequest, three_servers: Servers) -> quorate.Election:
+    return three_servers.voters().election(request.node.name, ttl=TTL)
 
 
 @pytest.fixture
-def operator(request: pytest.FixtureRequest, three: Servers) -> Iterator[Operator]:
+def cli(request: pytest.FixtureRequest, three_servers: Servers) -> Iterator[Cli]:
     """Starts a command about the test's election."""
-    voters = [f"--voter={name}={server.url}" for name, server in zip("abc", three)]
+    voters = [f"--voter={name}={server.url}" for name, server in zip("abc", three_servers)]
     started: list[subprocess.Popen[bytes]] = []
 
     def start(*command: str) -> subprocess.Popen[bytes]:
@@ -36,11 +36,11 @@ def operator(request: pytest.FixtureRequest, three: Servers) -> Iterator[Operato
         process.wait()
 
 
-def test_a_pause_cancels_a_task(election: quorate.Election, operator: Operator) -> None:
+def test_pause_cancels_leader_task(election: quorate.Election, cli: Cli) -> None:
     async def main() -> None:
         leaderships = election.__aiter__()
         async with await leaderships.__anext__():
-            pause = operator("pause", "--for=1h")
+            pause = cli("pause", "--for=1h")
             await asyncio.sleep(WAIT_TIMEOUT)
             pytest.fail("the work goes on")
         assert pause.wait(WAIT_TIMEOUT) == 0
@@ -48,36 +48,36 @@ def test_a_pause_cancels_a_task(election: quorate.Election, operator: Operator) 
     asyncio.run(main())
 
 
-def test_a_pause_ends_a_leadership_and_a_campaign_names_it(election: quorate.Election, operator: Operator) -> None:
+def test_pause_ends_leadership_and_campaign_raises_paused_error(election: quorate.Election, cli: Cli) -> None:
     with election.campaign() as leadership:
-        pause = operator("pause", "--for=1h", "--reason=upgrade")
+        pause = cli("pause", "--for=1h", "--reason=upgrade")
         assert leadership.wait(WAIT_TIMEOUT) == "released"
         assert not leadership
     assert pause.wait(WAIT_TIMEOUT) == 0
     with pytest.raises(quorate.PausedError, match="upgrade; wait until then"):
         election.campaign(wait=0.1)
-    resume = operator("resume")
+    resume = cli("resume")
     with election.campaign(wait=WAIT_TIMEOUT):
         assert resume.wait(WAIT_TIMEOUT) == 0
 
 
-def test_a_leadership_that_is_dropped_after_its_end_is_released(election: quorate.Election, operator: Operator) -> None:
+def test_dropping_stopped_leadership_releases_lease(election: quorate.Election, cli: Cli) -> None:
     leadership = election.campaign()
-    pause = operator("pause", "--for=1h")
+    pause = cli("pause", "--for=1h")
     assert leadership.wait(WAIT_TIMEOUT) == "released"
     del leadership
     assert pause.wait(WAIT_TIMEOUT) == 0
 
 
-def test_a_pause_ends_a_leadership_that_nothing_refers_to(election: quorate.Election, operator: Operator) -> None:
+def test_pause_ends_unreferenced_leadership(election: quorate.Election, cli: Cli) -> None:
     assert election.campaign()
-    assert operator("pause", "--for=1h").wait(WAIT_TIMEOUT) == 0
+    assert cli("pause", "--for=1h").wait(WAIT_TIMEOUT) == 0
 
 
-def test_the_background_does_not_lead_in_a_pause(election: quorate.Election, operator: Operator) -> None:
+def test_background_campaign_respects_pause(election: quorate.Election, cli: Cli) -> None:
     with election:
         eventually("it leads", lambda: election.leadership)
-        assert operator("pause", "--for=1h").wait(WAIT_TIMEOUT) == 0
+        assert cli("pause", "--for=1h").wait(WAIT_TIMEOUT) == 0
         assert election.leadership is None
-        assert operator("resume").wait(WAIT_TIMEOUT) == 0
+        assert cli("resume").wait(WAIT_TIMEOUT) == 0
         eventually("it leads again", lambda: election.leadership)

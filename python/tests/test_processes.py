@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from conftest import Program, Servers
 
-BEGIN = """
+PRELUDE = """
 import multiprocessing, os, signal, sys, threading, time
 import quorate
 voters = quorate.Voters(sys.argv[1])
@@ -21,9 +21,9 @@ voters = quorate.Voters(sys.argv[1])
 
 
 @pytest.fixture
-def start(run: Callable[..., Program], one: Servers) -> Callable[..., Program]:
+def start(run_python: Callable[..., Program], one_server: Servers) -> Callable[..., Program]:
     """A factory of subprocesses in which `voters` is defined."""
-    return lambda code: run(BEGIN + code, one[0].url)
+    return lambda code: run_python(PRELUDE + code, one_server[0].url)
 
 
 def is_free(servers: Servers, name: str) -> bool:
@@ -33,7 +33,7 @@ def is_free(servers: Servers, name: str) -> bool:
     return time.monotonic() - begun < 5
 
 
-def test_after_a_pause_the_first_look_says_no(start: Callable[..., Program], one: Servers) -> None:
+def test_expired_lease_is_false_immediately_after_sigcont(start: Callable[..., Program], one_server: Servers) -> None:
     program = start("""
 for leadership in voters.election("paused", ttl=2):
     print("leads")
@@ -45,17 +45,17 @@ for leadership in voters.election("paused", ttl=2):
         break
     break
 """)
-    assert program.line() == "leads"
-    with one.voters().lock("paused", ttl=2) as lease:
+    assert program.read_line() == "leads"
+    with one_server.voters().lock("paused", ttl=2) as lease:
         assert lease, "somebody else leads meanwhile"
         program.send_signal(signal.SIGCONT)
-        assert program.line() == "False 0.0"
+        assert program.read_line() == "False 0.0"
 
 
 @pytest.mark.parametrize(
     "code", ["with voters.lock('interrupted'): hold()", "for _ in voters.election('interrupted'): hold()"]
 )
-def test_ctrl_c_releases_what_is_held(start: Callable[..., Program], one: Servers, code: str) -> None:
+def test_ctrl_c_releases_lease(start: Callable[..., Program], one_server: Servers, code: str) -> None:
     program = start(f"""
 def hold():
     print("held")
@@ -66,25 +66,25 @@ except KeyboardInterrupt:
     print("interrupted")
     time.sleep(60)
 """)
-    assert program.line() == "held"
+    assert program.read_line() == "held"
     program.send_signal(signal.SIGINT)
-    assert program.line() == "interrupted"
-    assert is_free(one, "interrupted"), "while the program still runs"
+    assert program.read_line() == "interrupted"
+    assert is_free(one_server, "interrupted"), "while the program still runs"
 
 
-def test_ctrl_c_ends_waiting(start: Callable[..., Program], one: Servers) -> None:
-    with one.voters().lock("waited-for"):
+def test_ctrl_c_interrupts_acquire(start: Callable[..., Program], one_server: Servers) -> None:
+    with one_server.voters().lock("waited-for"):
         program = start('print("waits"); voters.lock("waited-for").acquire()')
-        assert program.line() == "waits"
+        assert program.read_line() == "waits"
         time.sleep(0.2)
         begun = time.monotonic()
         program.send_signal(signal.SIGINT)
-        _, output = program.ended()
+        _, output = program.wait_for_exit()
         assert time.monotonic() - begun < 5 and "KeyboardInterrupt" in output
-    assert is_free(one, "waited-for")
+    assert is_free(one_server, "waited-for")
 
 
-def test_ctrl_c_at_any_moment_leaves_no_lock(start: Callable[..., Program], one: Servers) -> None:
+def test_ctrl_c_at_any_moment_leaks_no_lock(start: Callable[..., Program], one_server: Servers) -> None:
     program = start("""
 for _ in range(50):
     try:
@@ -98,14 +98,14 @@ print("is over")
 time.sleep(60)
 """)
     for number in range(50):
-        assert program.line() == "begins"
+        assert program.read_line() == "begins"
         time.sleep(0.001 * (number % 10) + 0.0007 * number)
         program.send_signal(signal.SIGINT)
-    assert program.line() == "is over"
-    assert is_free(one, "any-moment"), "while the program still runs"
+    assert program.read_line() == "is over"
+    assert is_free(one_server, "any-moment"), "while the program still runs"
 
 
-def test_a_signal_as_a_block_ends_leaves_no_lock(start: Callable[..., Program]) -> None:
+def test_signal_during_block_exit_leaks_no_lock(start: Callable[..., Program]) -> None:
     program = start("""
 import ctypes
 arrives = ctypes.pythonapi.PyErr_SetInterrupt
@@ -121,10 +121,10 @@ for _ in range(3):
     except KeyboardInterrupt:
         print("interrupted")
 """)
-    assert [program.line() for _ in range(3)] == ["interrupted"] * 3
+    assert [program.read_line() for _ in range(3)] == ["interrupted"] * 3
 
 
-def test_a_child_of_a_fork_never_leads_and_can_take_locks_of_its_own(start: Callable[..., Program]) -> None:
+def test_forked_child_can_lock_but_inherits_no_lease(start: Callable[..., Program]) -> None:
     program = start("""
 lock = voters.lock("inherited")
 with lock as lease:
@@ -145,12 +145,18 @@ with lock as lease:
     os.wait()
     print(bool(lease), lease.verify())
 """)
-    assert [program.line() for _ in range(7)] == ["False 0.0", *["True"] * 3, "the parent has it", "True", "True True"]
-    code, output = program.ended()
+    assert [program.read_line() for _ in range(7)] == [
+        "False 0.0",
+        *["True"] * 3,
+        "the parent has it",
+        "True",
+        "True True",
+    ]
+    code, output = program.wait_for_exit()
     assert code == 0 and output.count("\n") == 1 and "'inherited' belongs to the parent process" in output
 
 
-def test_a_child_is_told_once_that_the_election_was_started_before_the_fork(start: Callable[..., Program]) -> None:
+def test_forked_child_warns_once_about_inherited_election(start: Callable[..., Program]) -> None:
     program = start("""
 election = voters.election("preloaded")
 def ask():
@@ -171,12 +177,12 @@ with election:
 last.join()
 in_child(ask).join()
 """)
-    code, output = program.ended()
+    code, output = program.wait_for_exit()
     assert code == 0 and output.count("\n") == 2 and output.startswith("stopped None\n")
     assert "'preloaded' was started before a fork" in output and "call start() after the fork" in output
 
 
-def test_a_child_that_goes_on_with_its_parents_loop_is_told(start: Callable[..., Program]) -> None:
+def test_continuing_parent_election_loop_raises_forked_error(start: Callable[..., Program]) -> None:
     program = start("""
 election = voters.election("forked-loop")
 for leadership in election:
@@ -186,8 +192,8 @@ for leadership in election:
     print(status != 0, bool(leadership))
     break
 """)
-    assert program.line() == "True True"
-    code, output = program.ended()
+    assert program.read_line() == "True True"
+    code, output = program.wait_for_exit()
     assert code == 0 and "ForkedError" in output
 
 
@@ -211,11 +217,11 @@ for number in range(6):
     assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 7
 print("done")
 """)
-        assert program.line() == "done"
+        assert program.read_line() == "done"
 
 
 @pytest.mark.parametrize("call", ["lock(name, wait=20).acquire()", "election(name)"])
-def test_a_fork_during_the_first_call_does_not_hang(start: Callable[..., Program], call: str) -> None:
+def test_fork_during_first_call_does_not_hang(start: Callable[..., Program], call: str) -> None:
     # The main thread forks when the other thread first releases the GIL. On a single CPU it preempts that thread.
     program = start(f"""
 import ctypes
@@ -240,10 +246,10 @@ if os.fork() == 0:
     os._exit(7)
 print(os.waitstatus_to_exitcode(os.wait()[1]))
 """)
-    assert program.line() == "7"
+    assert program.read_line() == "7"
 
 
-def test_threads_that_call_python_stay_attached_to_it(start: Callable[..., Program]) -> None:
+def test_callback_threads_stay_attached_to_interpreter(start: Callable[..., Program]) -> None:
     # Before Python 3.12, the child of a fork hangs if a thread attaches or detaches just then.
     program = start("""
 import logging
@@ -258,10 +264,10 @@ while len(counts) < 3:
         break
 print(counts[:3])
 """)
-    assert program.line() == "[1, 2, 3]"
+    assert program.read_line() == "[1, 2, 3]"
 
 
-def test_a_fork_while_certificates_are_read_does_not_hang(run: Callable[..., Program]) -> None:
+def test_fork_while_loading_certificates_does_not_hang(run_python: Callable[..., Program]) -> None:
     code = """
 def connect():
     try:
@@ -280,13 +286,15 @@ thread.join()
     # Nothing listens on the port, but the client loads the system's certificates before it notices.
     with socket.socket() as server:
         server.bind(("127.0.0.1", 0))
-        program = run(BEGIN + code, f"rediss://127.0.0.1:{server.getsockname()[1]}")
-        causes = {program.line() for _ in range(11)}
+        program = run_python(PRELUDE + code, f"rediss://127.0.0.1:{server.getsockname()[1]}")
+        causes = {program.read_line() for _ in range(11)}
     assert len(causes) == 1 and "no answer" not in causes.pop()
 
 
 @pytest.mark.parametrize("method", ["fork", "spawn", "forkserver"])
-def test_multiprocessing(run: Callable[..., Program], one: Servers, tmp_path: Path, method: str) -> None:
+def test_locks_work_in_multiprocessing_pool(
+    run_python: Callable[..., Program], one_server: Servers, tmp_path: Path, method: str
+) -> None:
     script = tmp_path / "pool.py"
     script.write_text("""
 import multiprocessing, sys
@@ -302,11 +310,11 @@ if __name__ == "__main__":
         terms = pool.starmap(work, [(voters, number) for number in range(9)])
     print(len(set(terms)))
 """)
-    assert run(script, one[0].url, method).line() == "9"
+    assert run_python(script, one_server[0].url, method).read_line() == "9"
 
 
-def test_what_a_child_of_multiprocessing_has_in_a_block_is_released(
-    start: Callable[..., Program], one: Servers
+def test_multiprocessing_child_releases_leadership_on_block_exit(
+    start: Callable[..., Program], one_server: Servers
 ) -> None:
     program = start("""
 def lead():
@@ -318,34 +326,37 @@ child.start()
 child.join()
 print(child.exitcode)
 """)
-    assert program.line() == "0"
-    assert is_free(one, "child")
+    assert program.read_line() == "0"
+    assert is_free(one_server, "child")
 
 
-def test_what_a_program_has_at_its_end_is_released(start: Callable[..., Program], one: Servers) -> None:
+def test_exit_releases_locks_and_leaderships(start: Callable[..., Program], one_server: Servers) -> None:
     program = start("""
 lease = voters.lock("last").acquire()
 election = voters.election("last election").start()
 while not election.leadership:
     pass
 """)
-    assert program.ended() == (0, "")
-    assert is_free(one, "last")
-    assert is_free(one, "last election")
+    assert program.wait_for_exit() == (0, "")
+    assert is_free(one_server, "last")
+    assert is_free(one_server, "last election")
 
 
-def test_a_program_that_ends_as_it_is_elected_leaves_nothing(start: Callable[..., Program], one: Servers) -> None:
+def test_exit_during_election_leaks_no_lease(start: Callable[..., Program], one_server: Servers) -> None:
     for moment in range(8):
-        assert start(f'election = voters.election("moment").start(); time.sleep({moment / 500})').ended() == (0, "")
-        assert is_free(one, "moment"), moment
+        assert start(f'election = voters.election("moment").start(); time.sleep({moment / 500})').wait_for_exit() == (
+            0,
+            "",
+        )
+        assert is_free(one_server, "moment"), moment
 
 
-def test_a_program_that_ends_at_once_prints_nothing(start: Callable[..., Program]) -> None:
+def test_immediate_exit_prints_nothing(start: Callable[..., Program]) -> None:
     programs = [start('voters.election("at once").leader()') for _ in range(10)]
-    assert [program.ended() for program in programs] == [(0, "")] * 10
+    assert [program.wait_for_exit() for program in programs] == [(0, "")] * 10
 
 
-def test_what_runs_after_the_end_of_the_package_does_not_hang(run: Callable[..., Program], one: Servers) -> None:
+def test_late_atexit_handler_does_not_hang(run_python: Callable[..., Program], one_server: Servers) -> None:
     code = """
 import asyncio, atexit, os, sys, threading
 def lock():
@@ -373,8 +384,8 @@ import quorate
 voters = quorate.Voters(sys.argv[1])
 election = voters.election("stopped at exit").start()
 """
-    with one.voters().lock("stopped at exit"):
-        assert run(code, one[0].url).ended() == (0, "locked\nlocked\nTrue\n")
+    with one_server.voters().lock("stopped at exit"):
+        assert run_python(code, one_server[0].url).wait_for_exit() == (0, "locked\nlocked\nTrue\n")
 
 
 @pytest.mark.parametrize(
@@ -407,13 +418,13 @@ while not election.leadership:
     ],
     ids=["logs", "asyncio", "background"],
 )
-def test_no_thread_takes_an_interpreter_that_ends(start: Callable[..., Program], code: str) -> None:
+def test_native_threads_do_not_crash_interpreter_shutdown(start: Callable[..., Program], code: str) -> None:
     # Suppress warnings of slow voters, which this many processes can cause on a busy machine.
     programs = [start("import asyncio, logging; logging.lastResort.setLevel(logging.ERROR)" + code) for _ in range(15)]
-    assert [program.ended() for program in programs] == [(0, "")] * 15
+    assert [program.wait_for_exit() for program in programs] == [(0, "")] * 15
 
 
-def test_a_thread_that_waits_does_not_keep_the_program_from_ending(start: Callable[..., Program]) -> None:
+def test_waiting_daemon_thread_does_not_block_exit(start: Callable[..., Program]) -> None:
     program = start("""
 held = voters.lock("daemon").acquire()
 threading.Thread(target=voters.lock("daemon").acquire, daemon=True).start()
@@ -421,14 +432,12 @@ voters.election("daemon").start()
 time.sleep(0.3)
 print("ends")
 """)
-    assert program.line() == "ends"
-    assert program.ended() == (0, "")
+    assert program.read_line() == "ends"
+    assert program.wait_for_exit() == (0, "")
 
 
 @pytest.mark.parametrize("is_stopped", [False, True])
-def test_a_leadership_that_a_daemon_thread_keeps_at_the_end_is_logged(
-    start: Callable[..., Program], is_stopped: bool
-) -> None:
+def test_exit_warns_if_daemon_thread_prevents_release(start: Callable[..., Program], is_stopped: bool) -> None:
     program = start(f"""
 import quorate.testing
 name = f"left-{{os.getpid()}}"
@@ -439,7 +448,7 @@ threading.Thread(target=threading.Event().wait, name="jobs", daemon=True).start(
 if {is_stopped}:
     election.stop()
 """)
-    code, output = program.ended()
+    code, output = program.wait_for_exit()
     warning = f"without releasing 'left-{program.pid}', because daemon threads may still do its work (jobs)"
     assert (code, output.count(warning)) == (0, 0 if is_stopped else 1), output
 
@@ -469,7 +478,7 @@ sys.exit(os.waitpid(child, 0)[1] != 0)
 """
 
 
-def test_a_fork_during_the_first_block_of_a_process_leaves_nothing_half_made() -> None:
+def test_fork_during_first_with_block_does_not_hang() -> None:
     """This is a race: about one fork in twelve coincides with the first block."""
     for attempt in range(40):
         subprocess.run([sys.executable, "-c", FORK_AT_FIRST_BLOCK, str(attempt % 4)], check=True)

@@ -23,19 +23,19 @@ EXAMPLES = Path(__file__).parents[1] / "examples"
 
 
 @pytest.fixture
-def start(run: Callable[..., Program], one: Servers, tmp_path: Path) -> Callable[..., Program]:
+def start(run_python: Callable[..., Program], one_server: Servers, tmp_path: Path) -> Callable[..., Program]:
     """A factory of subprocesses that have REDIS_URL set, and can import the test's files."""
     path = os.pathsep.join([str(tmp_path), os.environ["PYTHONPATH"]])
-    environment = {**os.environ, "PYTHONPATH": path, "REDIS_URL": one[0].url}
+    environment = {**os.environ, "PYTHONPATH": path, "REDIS_URL": one_server[0].url}
 
     def start(code: str | Path, *arguments: str) -> Program:
-        return run(code, *arguments, env=environment, cwd=tmp_path)
+        return run_python(code, *arguments, env=environment, cwd=tmp_path)
 
     return start
 
 
 @pytest.fixture
-def recipe(run: Callable[..., Program], one: Servers, tmp_path: Path) -> Callable[..., Program]:
+def recipe(run_python: Callable[..., Program], one_server: Servers, tmp_path: Path) -> Callable[..., Program]:
     """Run the command line in an example's docstring. Each host is a directory with the test's Python files."""
     commands = tmp_path / "bin"
     commands.mkdir()
@@ -58,18 +58,18 @@ def recipe(run: Callable[..., Program], one: Servers, tmp_path: Path) -> Callabl
             for file in tmp_path.glob("*.py"):
                 shutil.copy(file, folder)
         line = (EXAMPLES / example).read_text().splitlines()[2]
-        line = line.replace("redis://localhost:6379", one[0].url).replace("/srv/shop", shlex.quote(str(folder)))
+        line = line.replace("redis://localhost:6379", one_server[0].url).replace("/srv/shop", shlex.quote(str(folder)))
         line, is_cron = re.subn(r"^([\d*]+ +){5}", "", line)
         # bash execs the command, so the command receives the test's signals.
         shell = "import os, sys; os.execvp('bash', ['bash', '-c', sys.argv[1]])"
-        return run(shell, line, env=environment, cwd=commands if is_cron else folder)
+        return run_python(shell, line, env=environment, cwd=commands if is_cron else folder)
 
     return start
 
 
 def stop(program: Program, how: int = signal.SIGINT) -> str:
     program.send_signal(how)
-    return program.ended()[1]
+    return program.wait_for_exit()[1]
 
 
 class Beats:
@@ -102,7 +102,7 @@ app.conf.beat_schedule = {"tick": {"task": "tick", "schedule": 0.1}, "bill": {"t
         """Wait for several ticks, by which time `beat` has also sent every other due task."""
 
         def ticks() -> int:
-            assert beat.poll() is None, beat.ended()[1]
+            assert beat.poll() is None, beat.wait_for_exit()[1]
             return self.senders("tick").count(beat.pid)
 
         before = ticks()
@@ -113,13 +113,11 @@ app.conf.beat_schedule = {"tick": {"task": "tick", "schedule": 0.1}, "bill": {"t
 
 
 @pytest.fixture
-def beats(one: Servers, tmp_path: Path) -> Beats:
-    return Beats(one, tmp_path)
+def beats(one_server: Servers, tmp_path: Path) -> Beats:
+    return Beats(one_server, tmp_path)
 
 
-def test_of_two_celery_beats_one_sends_and_the_next_keeps_its_period(
-    recipe: Callable[..., Program], beats: Beats
-) -> None:
+def test_celery_beat_handover_preserves_schedule(recipe: Callable[..., Program], beats: Beats) -> None:
     first = recipe("celery_beat.py", "first")
     beats.wait_for_ticks(first)
     beats.advance(30)
@@ -139,7 +137,7 @@ def test_of_two_celery_beats_one_sends_and_the_next_keeps_its_period(
     stop(second, signal.SIGTERM)
 
 
-def test_a_celery_beat_that_leads_again_repeats_nothing(recipe: Callable[..., Program], beats: Beats) -> None:
+def test_reelected_celery_beat_repeats_no_task(recipe: Callable[..., Program], beats: Beats) -> None:
     def lead(host: str) -> int:
         beat = recipe("celery_beat.py", host)
         beats.wait_for_ticks(beat)
@@ -153,7 +151,7 @@ def test_a_celery_beat_that_leads_again_repeats_nothing(recipe: Callable[..., Pr
     assert beats.senders("bill") == [second], "what became due while nobody led is sent once, by the next leader"
 
 
-def test_a_celery_beat_sends_late_what_it_could_not_note(recipe: Callable[..., Program], beats: Beats) -> None:
+def test_celery_beat_delays_task_until_send_time_is_saved(recipe: Callable[..., Program], beats: Beats) -> None:
     beat = recipe("celery_beat.py")
     beats.wait_for_ticks(beat)
 
@@ -172,7 +170,7 @@ def test_a_celery_beat_sends_late_what_it_could_not_note(recipe: Callable[..., P
 
 
 @pytest.mark.usefixtures("beats")
-def test_a_celery_beat_ends_at_a_sigterm_that_a_send_swallows(recipe: Callable[..., Program], tmp_path: Path) -> None:
+def test_celery_beat_exits_after_swallowed_sigterm(recipe: Callable[..., Program], tmp_path: Path) -> None:
     with (tmp_path / "tasks.py").open("a") as tasks:
         tasks.write("""
 import signal
@@ -183,11 +181,11 @@ def send_task(*arguments, **options):
         raise ValueError("I/O operation on closed file")  # as redis-py does
 app.send_task = send_task
 """)
-    code, output = recipe("celery_beat.py").ended()
+    code, output = recipe("celery_beat.py").wait_for_exit()
     assert code == 0, output
 
 
-def test_a_reload_of_gunicorn_hands_the_jobs_over(recipe: Callable[..., Program], one: Servers, tmp_path: Path) -> None:
+def test_gunicorn_reload_hands_over_jobs(recipe: Callable[..., Program], one_server: Servers, tmp_path: Path) -> None:
     (tmp_path / "web.py").write_text("def app(environ, start_response): ...")
     server = recipe("gunicorn_jobs.py")
 
@@ -199,38 +197,38 @@ def test_a_reload_of_gunicorn_hands_the_jobs_over(recipe: Callable[..., Program]
         return False
 
     try:
-        report = server.line()
-        assert server.line() == server.line() == report, "one worker runs the jobs"
-        lease = one[0].client.get("quorate:{web-jobs}:lease")
+        report = server.read_line()
+        assert server.read_line() == server.read_line() == report, "one worker runs the jobs"
+        lease = one_server[0].client.get("quorate:{web-jobs}:lease")
         assert lease is not None
         server.send_signal(signal.SIGHUP)
         eventually("the leader has ended", lambda: has_ended(int(report.split()[1])))
-        assert one[0].client.get("quorate:{web-jobs}:lease") != lease, "nobody has to wait for it to expire"
-        eventually("another worker runs the jobs", lambda: server.line() != report)
+        assert one_server[0].client.get("quorate:{web-jobs}:lease") != lease, "nobody has to wait for it to expire"
+        eventually("another worker runs the jobs", lambda: server.read_line() != report)
     finally:
         # A worker that is still starting misses the signal, and gunicorn kills it after 30 s.
         server.terminate()
         server.wait(3 * WAIT_TIMEOUT)
 
 
-def test_of_two_apschedulers_one_runs_the_jobs(recipe: Callable[..., Program]) -> None:
+def test_only_one_apscheduler_runs_jobs(recipe: Callable[..., Program]) -> None:
     first = recipe("scheduled_reports.py")
-    term = first.line()
+    term = first.read_line()
     assert term.startswith("reported in term ")
     second = recipe("scheduled_reports.py")
-    assert first.line() == first.line() == term
+    assert first.read_line() == first.read_line() == term
     assert "KeyboardInterrupt" in stop(first)
-    assert second.line() > term, "all that it printed is of the next term"
+    assert second.read_line() > term, "all that it printed is of the next term"
 
 
-def test_a_django_command_runs_on_one_host_also_after_a_crash(
-    recipe: Callable[..., Program], start: Callable[..., Program], one: Servers, tmp_path: Path
+def test_django_command_runs_once_after_holder_crash(
+    recipe: Callable[..., Program], start: Callable[..., Program], one_server: Servers, tmp_path: Path
 ) -> None:
     (tmp_path / "manage.py").write_text(f"""
 import sys
 from django.conf import settings
 from django.core.management import execute_from_command_line
-settings.configure(INSTALLED_APPS=["billing"], REDIS_URL="{one[0].url}", HOLD_AT_LEAST=5)
+settings.configure(INSTALLED_APPS=["billing"], REDIS_URL="{one_server[0].url}", HOLD_AT_LEAST=5)
 execute_from_command_line(sys.argv)
 """)
     crashed = start("""
@@ -239,40 +237,40 @@ with quorate.Voters(os.environ["REDIS_URL"]).lock("send-invoices", ttl=5):
     print("held")
     time.sleep(60)
 """)
-    assert crashed.line() == "held"
+    assert crashed.read_line() == "held"
     crashed.kill()
     # As if a day had passed.
-    one[0].client.delete("quorate:{send-invoices}:lease")
+    one_server[0].client.delete("quorate:{send-invoices}:lease")
     commands = [recipe("billing/management/commands/send_invoices.py") for _ in range(3)]
-    ends = sorted(command.ended() for command in commands)
+    ends = sorted(command.wait_for_exit() for command in commands)
     assert [code for code, _ in ends] == [0, 0, 0]
     assert [output.split(" ")[0] for _, output in ends] == ["left", "left", "sending"], ends
 
 
-def test_of_two_asyncio_consumers_one_takes_the_orders(recipe: Callable[..., Program], one: Servers) -> None:
+def test_only_one_asyncio_consumer_reads_orders(recipe: Callable[..., Program], one_server: Servers) -> None:
     first = recipe("order_consumer.py")
-    one[0].client.rpush("orders", "first")
-    assert first.line().startswith("first in term ")
+    one_server[0].client.rpush("orders", "first")
+    assert first.read_line().startswith("first in term ")
     second = recipe("order_consumer.py")
-    one[0].client.rpush("orders", "second")
-    assert first.line().startswith("second in term ")
+    one_server[0].client.rpush("orders", "second")
+    assert first.read_line().startswith("second in term ")
 
     def waits_for_an_order() -> bool:
-        clients: Any = one[0].client.client_list()
+        clients: Any = one_server[0].client.client_list()
         return any(client["cmd"] == "blmove" and "b" in client["flags"] for client in clients)
 
     eventually("it waits for the next one", waits_for_an_order)
     # Simulate a consumer that was cancelled while handling an order.
-    one[0].client.rpush("orders:taken", "cut")
+    one_server[0].client.rpush("orders:taken", "cut")
     stop(first)
-    one[0].client.rpush("orders", "third")
-    assert second.line().startswith("cut in term ")
-    assert second.line().startswith("third in term ")
-    eventually("nothing is left", lambda: not one[0].client.exists("orders:taken"))
+    one_server[0].client.rpush("orders", "third")
+    assert second.read_line().startswith("cut in term ")
+    assert second.read_line().startswith("third in term ")
+    eventually("nothing is left", lambda: not one_server[0].client.exists("orders:taken"))
 
 
 @pytest.fixture
-def gunicorn(one: Servers, tmp_path: Path) -> Iterator[subprocess.Popen[str]]:
+def gunicorn(one_server: Servers, tmp_path: Path) -> Iterator[subprocess.Popen[str]]:
     """A gunicorn server whose workers are forked from the leader."""
     (tmp_path / "web.py").write_text("""
 import os
@@ -290,14 +288,14 @@ def app(environ, start_response):
 """)
     command = [sys.executable, "-m", "gunicorn", "--preload", "--workers", "3", "--bind", "127.0.0.1:0", "web:app"]
     server = subprocess.Popen(
-        command, cwd=tmp_path, env={**os.environ, "REDIS_URL": one[0].url}, stderr=subprocess.PIPE, text=True
+        command, cwd=tmp_path, env={**os.environ, "REDIS_URL": one_server[0].url}, stderr=subprocess.PIPE, text=True
     )
     yield server
     server.terminate()
     server.communicate(timeout=WAIT_TIMEOUT)
 
 
-def test_gunicorn_s_workers_do_not_lead_because_their_master_does(gunicorn: subprocess.Popen[str]) -> None:
+def test_gunicorn_workers_do_not_inherit_leadership(gunicorn: subprocess.Popen[str]) -> None:
     import urllib.request
 
     assert gunicorn.stderr is not None
@@ -314,7 +312,7 @@ def test_gunicorn_s_workers_do_not_lead_because_their_master_does(gunicorn: subp
     assert {answer.split(" ", 1)[1] for answer in answers} == {"True False True"}, answers
 
 
-def test_celery_s_prefork_workers_take_locks(start: Callable[..., Program], one: Servers, tmp_path: Path) -> None:
+def test_celery_prefork_workers_can_lock(start: Callable[..., Program], one_server: Servers, tmp_path: Path) -> None:
     (tmp_path / "work.py").write_text("""
 import os
 import quorate
@@ -335,18 +333,18 @@ def charge(number):
 """)
     worker = "import sys; from celery.__main__ import main; sys.argv[0] = 'celery'; main()"
     process = start(worker, "--app", "work", "worker", "--pool", "prefork", "--concurrency", "3", "--loglevel", "error")
-    client: Any = one[0].client
+    client: Any = one_server[0].client
     for number in range(12):
-        celery.Celery(broker=one[0].url).send_task("work.charge", [number], queue="work")
+        celery.Celery(broker=one_server[0].url).send_task("work.charge", [number], queue="work")
     eventually("all are charged", lambda: client.llen("charged") == 12)
     assert set(client.lrange("charged", 0, -1)) == {b"True False True"}
     stop(process, signal.SIGTERM)
 
 
-def test_the_readme_s_program_runs(one: Servers) -> None:
+def test_introductory_example_runs(one_server: Servers) -> None:
     """Run the first code block of docs/libraries/python.md."""
     page = (Path(__file__).parents[2] / "docs/libraries/python.md").read_text()
-    code = page.split("```python\n")[1].split("```")[0].replace("redis://localhost:6379", one[0].url)
+    code = page.split("```python\n")[1].split("```")[0].replace("redis://localhost:6379", one_server[0].url)
     done: list[int] = []
 
     def run_due_jobs(term: int) -> None:
@@ -359,20 +357,20 @@ def test_the_readme_s_program_runs(one: Servers) -> None:
     assert len(done) == 2 and isinstance(names["voters"], quorate.Voters)
 
 
-def test_two_sharded_consumers_share_the_queues(recipe: Callable[..., Program], one: Servers) -> None:
+def test_sharded_consumers_split_queues(recipe: Callable[..., Program], one_server: Servers) -> None:
     shards = [f"orders-{number}" for number in range(8)]
 
     def readers() -> set[str]:
         """The connections that wait for an order."""
-        clients: Any = one[0].client.client_list()
+        clients: Any = one_server[0].client.client_list()
         return {client["id"] for client in clients if client["cmd"] == "blmove" and "b" in client["flags"]}
 
     def order_from_each() -> None:
         for shard in shards:
-            one[0].client.rpush(shard, "apples")
+            one_server[0].client.rpush(shard, "apples")
 
     def handled(program: Program, count: int) -> list[str]:
-        return [program.line().split()[2] for _ in range(count)]
+        return [program.read_line().split()[2] for _ in range(count)]
 
     first = recipe("sharded_consumer.py")
     order_from_each()
@@ -382,7 +380,7 @@ def test_two_sharded_consumers_share_the_queues(recipe: Callable[..., Program], 
     eventually("each reads four", lambda: len(now := readers()) == 8 and len(now - before) == 4)
     order_from_each()
     assert sorted(handled(first, 4) + handled(second, 4)) == shards
-    eventually("all are handled", lambda: not one[0].client.keys("orders-?:taken"))
+    eventually("all are handled", lambda: not one_server[0].client.keys("orders-?:taken"))
     stop(first)
     order_from_each()
     assert sorted(handled(second, 8)) == shards

@@ -14,12 +14,12 @@ import quorate.compat
 import redis
 import redis.sentinel
 import redlock
-from conftest import WAIT_TIMEOUT, Program, Server, Servers, connections, eventually, shows
+from conftest import WAIT_TIMEOUT, Program, Server, Servers, connections, covers_rows, eventually
 
 
-@shows("TTL", "names")
-def test_some_ttls_and_names_are_refused(one: Servers) -> None:
-    theirs, ours = redlock.Redlock(connections(one)), quorate.compat.Redlock(connections(one))
+@covers_rows("TTL", "names")
+def test_compat_rejects_unsupported_ttls_and_names(one_server: Servers) -> None:
+    theirs, ours = redlock.Redlock(connections(one_server)), quorate.compat.Redlock(connections(one_server))
     for ttl in (999, 600_001):
         assert theirs.lock(f"ttl {ttl}", ttl)
         with pytest.raises(quorate.SettingError, match="must be whole milliseconds from 1s to 600s: 10 s is right"):
@@ -32,32 +32,32 @@ def test_some_ttls_and_names_are_refused(one: Servers) -> None:
         assert theirs.lock(name, 60_000) and ours.lock(name, 60_000)
 
 
-@shows("servers")
-def test_an_even_number_of_servers_is_refused(three: Servers) -> None:
-    two = Servers(three[:2])
+@covers_rows("servers")
+def test_even_server_count_is_rejected(three_servers: Servers) -> None:
+    two = Servers(three_servers[:2])
     theirs = redlock.Redlock(connections(two))
     theirs.unlock(theirs.lock("two servers", 60_000))
     with pytest.raises(quorate.SettingError, match="must be 1, 3, 5, 7 or 9"):
         quorate.compat.Redlock(connections(two))
 
 
-@shows("a client of Sentinel")
-def test_a_client_of_sentinel_leads_to_its_primary(one: Servers, tmp_path: Path) -> None:
-    sentinel = Server(tmp_path, sentinel=f"sentinel monitor shop 127.0.0.1 {one[0].port} 1\n")
+@covers_rows("a client of Sentinel")
+def test_sentinel_client_resolves_to_primary(one_server: Servers, tmp_path: Path) -> None:
+    sentinel = Server(tmp_path, sentinel=f"sentinel monitor shop 127.0.0.1 {one_server[0].port} 1\n")
     try:
         library: Any = redis.sentinel
         client = library.Sentinel([("127.0.0.1", sentinel.port)]).master_for("shop")
         assert redlock.Redlock([client]).lock("sentinel", 60_000)
         for number, connection in enumerate((client, {"connection_pool": client.connection_pool})):
             assert quorate.compat.Redlock([connection]).lock(f"sentinel {number}", 60_000)
-            assert one.voters().lock(f"sentinel {number}").locked()
+            assert one_server.voters().lock(f"sentinel {number}").locked()
     finally:
-        sentinel.end()
+        sentinel.stop()
 
 
-@shows("a dictionary with a key that redis-py does not know")
-def test_a_misspelt_dictionary_is_refused(one: Servers) -> None:
-    connection = {"hots": "127.0.0.1", "port": one[0].port, "pasword": "s3cret"}
+@covers_rows("a dictionary with a key that redis-py does not know")
+def test_misspelt_connection_keys_are_rejected(one_server: Servers) -> None:
+    connection = {"hots": "127.0.0.1", "port": one_server[0].port, "pasword": "s3cret"}
     with pytest.raises(Warning, match="hots"):
         redlock.Redlock([connection])
     with pytest.raises(quorate.SettingError, match="redis-py has no argument 'hots', 'pasword'") as refused:
@@ -65,36 +65,36 @@ def test_a_misspelt_dictionary_is_refused(one: Servers) -> None:
     assert "s3cret" not in str(refused.value)
 
 
-@shows("unlock by another object than the one that locked")
-def test_the_object_that_locked_unlocks(one: Servers) -> None:
-    lock = redlock.Redlock(connections(one)).lock("other object", 60_000)
-    redlock.Redlock(connections(one)).unlock(lock)
-    assert not one[0].client.exists("other object")
+@covers_rows("unlock by another object than the one that locked")
+def test_only_acquiring_manager_can_unlock(one_server: Servers) -> None:
+    lock = redlock.Redlock(connections(one_server)).lock("other object", 60_000)
+    redlock.Redlock(connections(one_server)).unlock(lock)
+    assert not one_server[0].client.exists("other object")
 
-    manager = quorate.compat.Redlock(connections(one))
+    manager = quorate.compat.Redlock(connections(one_server))
     ours = manager.lock("other object", 60_000)
     assert ours
     with pytest.raises(quorate.SettingError, match="unlock it with that one"):
-        quorate.compat.Redlock(connections(one)).unlock(ours)
+        quorate.compat.Redlock(connections(one_server)).unlock(ours)
     manager.unlock(ours)
 
 
-@shows("a program ends or crashes with the lock")
+@covers_rows("a program ends or crashes with the lock")
 @pytest.mark.parametrize("module", [redlock, quorate.compat], ids=["redlock-py", "compat"])
-def test_what_a_crashed_program_had_is_free_to_the_next_one_that_tries_later(
-    module: ModuleType, one: Servers, run: Callable[..., Program]
+def test_lock_of_crashed_process_expires(
+    module: ModuleType, one_server: Servers, run_python: Callable[..., Program]
 ) -> None:
     code = f"import sys, time, {module.__name__} as m; print(bool(m.Redlock([sys.argv[1]]).lock(sys.argv[2], 2000)))"
-    program = run(code + "; time.sleep(60)", one[0].url, f"crashed {module.__name__}")
-    assert program.line() == "True"
+    program = run_python(code + "; time.sleep(60)", one_server[0].url, f"crashed {module.__name__}")
+    assert program.read_line() == "True"
     program.kill()
     begun = time.monotonic()
-    while not module.Redlock(connections(one), retry_count=1).lock(f"crashed {module.__name__}", 2000):
+    while not module.Redlock(connections(one_server), retry_count=1).lock(f"crashed {module.__name__}", 2000):
         assert time.monotonic() - begun < WAIT_TIMEOUT
 
 
-@shows("servers that have just been started or have lost their data")
-def test_lost_data_grants_no_lock_twice(new_servers: Callable[..., Servers]) -> None:
+@covers_rows("servers that have just been started or have lost their data")
+def test_data_loss_does_not_grant_lock_twice(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(1)
     ours = [quorate.compat.Redlock(connections(servers)) for _ in range(2)]
     first, begun = eventually("it is locked", lambda: ours[0].lock("twice", 4000)), time.monotonic()
@@ -108,18 +108,18 @@ def test_lost_data_grants_no_lock_twice(new_servers: Callable[..., Servers]) -> 
     assert theirs[1].lock("twice", 60_000)
 
 
-@shows("one of three servers is away")
-def test_a_lock_needs_two_of_three_servers(new_servers: Callable[..., Servers]) -> None:
+@covers_rows("one of three servers is away")
+def test_lock_works_with_two_of_three_servers(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(3)
-    servers[2].end()
+    servers[2].stop()
     with pytest.raises(redlock.MultipleRedlockException):
         redlock.Redlock(connections(servers)).lock("two of three", 60_000)
     assert servers[0].client.exists("two of three")
     assert quorate.compat.Redlock(connections(servers)).lock("two of three", 60_000)
 
 
-@shows("servers that other programs use with `quorate.Voters`")
-def test_voters_of_others_are_given_by_their_names(
+@covers_rows("servers that other programs use with `quorate.Voters`")
+def test_custom_voter_names_require_voters_object(
     new_servers: Callable[..., Servers],
 ) -> None:
     servers = new_servers(3, is_new=True)
@@ -131,9 +131,9 @@ def test_voters_of_others_are_given_by_their_names(
     eventually("it is locked", lambda: quorate.compat.Redlock(voters).lock("ours", 4000))
 
 
-@shows("addresses of three or more servers")
-def test_all_programs_write_the_addresses_alike(three: Servers) -> None:
-    urls = [server.url for server in three]
+@covers_rows("addresses of three or more servers")
+def test_inconsistent_addresses_raise_other_voters_error(three_servers: Servers) -> None:
+    urls = [server.url for server in three_servers]
     others = [urls[0].replace("127.0.0.1", "localhost"), *urls[1:]]
     assert redlock.Redlock(urls).lock("addresses", 60_000)
     assert redlock.Redlock(others).lock("addresses of others", 60_000)
@@ -143,12 +143,12 @@ def test_all_programs_write_the_addresses_alike(three: Servers) -> None:
         quorate.compat.Redlock(others).lock("addresses of others", 60_000)
 
 
-@shows("unlock in a child of a fork")
+@covers_rows("unlock in a child of a fork")
 @pytest.mark.parametrize(
     ("module", "outcome"), [(redlock, "unlocked"), (quorate.compat, "ForkedError")], ids=["redlock-py", "compat"]
 )
-def test_a_child_of_a_fork_does_not_unlock(
-    module: ModuleType, outcome: str, one: Servers, run: Callable[..., Program]
+def test_forked_child_cannot_unlock_compat_lock(
+    module: ModuleType, outcome: str, one_server: Servers, run_python: Callable[..., Program]
 ) -> None:
     code = f"""
 import os, sys, {module.__name__} as module
@@ -163,12 +163,12 @@ if os.fork() == 0:
     os._exit(0)
 os.wait()
 """
-    assert run(code, one[0].url).line() == outcome
+    assert run_python(code, one_server[0].url).read_line() == outcome
 
 
-@shows("keys")
-def test_a_lock_has_a_key_that_elections_share(one: Servers) -> None:
-    assert redlock.Redlock(connections(one)).lock("key of theirs", 60_000)
-    assert one[0].client.exists("key of theirs")
-    assert quorate.compat.Redlock(connections(one)).lock("key of ours", 60_000)
-    assert one[0].client.exists("quorate:{key of ours}:lease") and not one[0].client.exists("key of ours")
+@covers_rows("keys")
+def test_compat_lock_uses_quorate_lease_key(one_server: Servers) -> None:
+    assert redlock.Redlock(connections(one_server)).lock("key of theirs", 60_000)
+    assert one_server[0].client.exists("key of theirs")
+    assert quorate.compat.Redlock(connections(one_server)).lock("key of ours", 60_000)
+    assert one_server[0].client.exists("quorate:{key of ours}:lease") and not one_server[0].client.exists("key of ours")

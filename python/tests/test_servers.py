@@ -14,7 +14,7 @@ from conftest import WAIT_TIMEOUT, Program, Servers
 
 GEVENT = "from gevent import sleep, spawn; join = lambda one: one.get()"
 EVENTLET = "from eventlet import sleep, spawn; join = lambda one: one.wait()"
-BEGINNINGS = {
+PRELUDES = {
     "gevent": "from gevent import monkey; monkey.patch_all(); " + GEVENT,
     "gevent without patches": GEVENT,
     "eventlet": "import eventlet; eventlet.monkey_patch(); " + EVENTLET,
@@ -74,10 +74,14 @@ print("logged")
 """
 
 
-@pytest.mark.parametrize("kind", BEGINNINGS)
-def test_greenlets_take_turns(kind: str, run: Callable[..., Program], one: Servers) -> None:
-    program = run(BEGINNINGS[kind] + GREENLETS, one[0].url, kind, env={**os.environ, "PYTHONWARNINGS": "ignore"})
-    assert program.ended() == (0, "1\n2\nrefused\n0\nlogged\n")
+@pytest.mark.parametrize("kind", PRELUDES)
+def test_locks_and_logging_work_in_greenlets(
+    kind: str, run_python: Callable[..., Program], one_server: Servers
+) -> None:
+    program = run_python(
+        PRELUDES[kind] + GREENLETS, one_server[0].url, kind, env={**os.environ, "PYTHONWARNINGS": "ignore"}
+    )
+    assert program.wait_for_exit() == (0, "1\n2\nrefused\n0\nlogged\n")
 
 
 APPLICATION = """
@@ -100,8 +104,8 @@ def application(environment, respond):
 
 
 @pytest.mark.parametrize("options", [[], ["--lazy-apps", "--threads", "2"]], ids=["prefork", "threads"])
-def test_uwsgi_stops_without_a_panic_and_releases(
-    options: list[str], run: Callable[..., Program], one: Servers, tmp_path: Path
+def test_uwsgi_shutdown_releases_locks_without_panic(
+    options: list[str], run_python: Callable[..., Program], one_server: Servers, tmp_path: Path
 ) -> None:
     name, application, log = f"uwsgi {len(options)}", tmp_path / "application.py", tmp_path / "log"
     application.write_text(APPLICATION)
@@ -109,10 +113,10 @@ def test_uwsgi_stops_without_a_panic_and_releases(
         flags = ["--master", "--http-socket", f"fd://{listener.fileno()}", "--logto", str(log)]
         # With --die-on-term, a worker that has not quite finished its request would not end its interpreter.
         flags += ["--hook-master-start", "unix_signal:15 gracefully_kill_them_all"]
-        server = run(
+        server = run_python(
             "import pyuwsgi; pyuwsgi.run()",
             *[*flags, "--wsgi-file", str(application), *options],
-            env={**os.environ, "URL": one[0].url, "NAME": name},
+            env={**os.environ, "URL": one_server[0].url, "NAME": name},
             pass_fds=[listener.fileno()],
             start_new_session=True,
         )
@@ -121,10 +125,10 @@ def test_uwsgi_stops_without_a_panic_and_releases(
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=WAIT_TIMEOUT) as response:
             assert response.read() == b"locked"
         server.terminate()
-        code, output = server.ended()
+        code, output = server.wait_for_exit()
     finally:
         if server.poll() is None:
             os.killpg(server.pid, signal.SIGKILL)
     output += log.read_text()
     assert code == 0 and "panic" not in output.lower() and "has led at exit" in output, output
-    assert not one.voters().lock(name).locked()
+    assert not one_server.voters().lock(name).locked()

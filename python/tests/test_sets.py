@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 import quorate
-from conftest import WAIT_TIMEOUT, Operator, Program, Servers, eventually
+from conftest import WAIT_TIMEOUT, Cli, Program, Servers, eventually
 
 TTL = 5
 NAMES = [f"shard-{number}" for number in range(6)]
@@ -36,12 +36,12 @@ class Member:
 
 
 @pytest.fixture
-def join(three: Servers, prefix: str) -> Iterator[Callable[..., Member]]:
+def join(three_servers: Servers, prefix: str) -> Iterator[Callable[..., Member]]:
     members: list[Member] = []
 
     def start(identity: str, **settings: Any) -> Member:
         members.append(
-            Member(three.voters().elections(NAMES, identity=identity, key_prefix=prefix, **settings, ttl=TTL))
+            Member(three_servers.voters().elections(NAMES, identity=identity, key_prefix=prefix, **settings, ttl=TTL))
         )
         return members[-1]
 
@@ -50,15 +50,15 @@ def join(three: Servers, prefix: str) -> Iterator[Callable[..., Member]]:
         member.elections.stop()
 
 
-def lead(*counts: tuple[Member, int]) -> None:
+def wait_for_shares(*counts: tuple[Member, int]) -> None:
     eventually("each has its share", lambda: all(len(member.working) == count for member, count in counts))
 
 
-def test_a_set_is_shared_by_weight_and_handed_over_at_its_end(join: Callable[..., Member]) -> None:
+def test_set_balances_by_weight_and_hands_over_on_stop(join: Callable[..., Member]) -> None:
     first = join("first")
-    lead((first, 6))
+    wait_for_shares((first, 6))
     second = join("second", weight=2)
-    lead((first, 2), (second, 4))
+    wait_for_shares((first, 2), (second, 4))
     assert first.working | second.working == set(NAMES)
     name = min(second.working)
     eventually("the other sees it", lambda: (seen := first.elections.leader(name)) and seen.identity == "second")
@@ -66,12 +66,12 @@ def test_a_set_is_shared_by_weight_and_handed_over_at_its_end(join: Callable[...
     assert not second.working
     second.loop.join(WAIT_TIMEOUT)
     assert not second.loop.is_alive()
-    lead((first, 6))
+    wait_for_shares((first, 6))
 
 
-def test_without_balance_a_set_hands_nothing_over(join: Callable[..., Member]) -> None:
+def test_balance_none_disables_handover(join: Callable[..., Member]) -> None:
     first = join("first", balance="none")
-    lead((first, 6))
+    wait_for_shares((first, 6))
     with join("second", balance="none").elections as second:
         events = first.elections.events()
         assert [next(events).kind for _ in NAMES] == ["elected"] * 6
@@ -79,9 +79,9 @@ def test_without_balance_a_set_hands_nothing_over(join: Callable[..., Member]) -
     assert second.next() is None
 
 
-def test_the_names_of_a_set_change(join: Callable[..., Member]) -> None:
+def test_set_names_adds_and_removes_elections(join: Callable[..., Member]) -> None:
     member = join("only")
-    lead((member, 6))
+    wait_for_shares((member, 6))
     kept = member.elections.leader("shard-0")
     with pytest.raises(quorate.SettingError):
         member.elections.set_names(["shard-0", "two\nlines"])
@@ -91,34 +91,32 @@ def test_the_names_of_a_set_change(join: Callable[..., Member]) -> None:
     eventually("the others are gone", lambda: member.elections.status("shard-1") is None)
 
 
-def test_a_pause_stops_one_election_of_a_set(join: Callable[..., Member], operate: Operator) -> None:
+def test_pause_stops_only_one_election_in_set(join: Callable[..., Member], cli: Cli) -> None:
     member = join("only")
-    lead((member, 6))
-    operate("pause", "--for=1h", "--election=shard-2")
+    wait_for_shares((member, 6))
+    cli("pause", "--for=1h", "--election=shard-2")
     assert member.working == set(NAMES) - {"shard-2"}
     status = member.elections.status("shard-2")
     assert status is not None and status["pause"]
-    operate("resume", "--election=shard-2")
-    lead((member, 6))
+    cli("resume", "--election=shard-2")
+    wait_for_shares((member, 6))
 
 
-def test_a_leadership_of_a_set_that_was_not_taken_holds_up_no_pause(
-    three: Servers, prefix: str, operate: Operator
-) -> None:
-    with three.voters().elections(["a"], ttl=TTL, key_prefix=prefix) as elections:
+def test_unconsumed_leadership_does_not_block_pause(three_servers: Servers, prefix: str, cli: Cli) -> None:
+    with three_servers.voters().elections(["a"], ttl=TTL, key_prefix=prefix) as elections:
         eventually("it leads", lambda: elections.leader("a"))
-        operate("pause", "--for=1h", "--election=a")
+        cli("pause", "--for=1h", "--election=a")
         assert elections.next(wait=0) is None
 
 
-def test_stopping_a_set_releases_no_leadership_that_the_program_still_has(three: Servers, prefix: str) -> None:
-    with three.voters().elections(["a"], ttl=TTL, key_prefix=prefix) as elections:
+def test_stopping_set_keeps_unreleased_leadership(three_servers: Servers, prefix: str) -> None:
+    with three_servers.voters().elections(["a"], ttl=TTL, key_prefix=prefix) as elections:
         leadership = next(elections)
     assert not leadership and leadership.remaining() > 0
     leadership.release()
 
 
-def test_a_set_cancels_its_tasks_and_has_events_and_metrics(three: Servers, prefix: str) -> None:
+def test_async_set_cancels_tasks_and_reports_events_and_metrics(three_servers: Servers, prefix: str) -> None:
     metrics, cancelled = quorate.Metrics(), []
 
     async def work(leadership: quorate.AsyncLease) -> None:
@@ -129,7 +127,9 @@ def test_a_set_cancels_its_tasks_and_has_events_and_metrics(three: Servers, pref
 
     async def main() -> None:
         tasks = []
-        async with three.voters().elections(NAMES, ttl=TTL, key_prefix=prefix, name="all", metrics=metrics) as shards:
+        async with three_servers.voters().elections(
+            NAMES, ttl=TTL, key_prefix=prefix, name="all", metrics=metrics
+        ) as shards:
             async for leadership in shards:
                 tasks.append(asyncio.create_task(work(leadership)))
                 if len(tasks) == len(NAMES):
@@ -144,8 +144,10 @@ def test_a_set_cancels_its_tasks_and_has_events_and_metrics(three: Servers, pref
     assert sorted(cancelled) == NAMES
 
 
-def test_a_set_belongs_to_the_parent_of_a_fork(run: Callable[..., Program], one: Servers, prefix: str) -> None:
-    program = run(
+def test_forked_child_cannot_use_parent_set(
+    run_python: Callable[..., Program], one_server: Servers, prefix: str
+) -> None:
+    program = run_python(
         """
 import os, sys, warnings, quorate
 warnings.simplefilter("ignore")
@@ -160,10 +162,10 @@ with quorate.Voters(sys.argv[1]).elections(["a"], ttl=3, key_prefix=sys.argv[2],
             sys.exit()
         print("parent:", os.wait()[1], leadership.verify(), bool(metrics.render()))
 """,
-        one[0].url,
+        one_server[0].url,
         prefix,
     )
-    code, output = program.ended()
+    code, output = program.wait_for_exit()
     assert code == 0 and output.startswith("child: False False\nparent: 0 True True\nthe lease of 'a' belongs to the")
     assert output.count("\n") == 3
 
@@ -184,7 +186,7 @@ with quorate.Voters(sys.argv[1]).elections(["a"], ttl=3, key_prefix=sys.argv[2],
         ("ttl", 0.1),
     ],
 )
-def test_a_wrong_setting_of_a_set_is_named(one: Servers, setting: str, value: Any) -> None:
+def test_set_error_names_invalid_setting(one_server: Servers, setting: str, value: Any) -> None:
     settings: dict[str, Any] = {"names": NAMES, setting: value}
     with pytest.raises(quorate.SettingError, match=setting.rstrip("s")):
-        one.voters().elections(**settings)
+        one_server.voters().elections(**settings)

@@ -21,8 +21,8 @@ SLOTS = 3
 
 
 @pytest.fixture
-def lock(one: Servers) -> quorate.Lock:
-    return one.voters().lock(uuid.uuid4().hex, limit=SLOTS, wait=WAIT_TIMEOUT, ttl=600)
+def lock(one_server: Servers) -> quorate.Lock:
+    return one_server.voters().lock(uuid.uuid4().hex, limit=SLOTS, wait=WAIT_TIMEOUT, ttl=600)
 
 
 @pytest.fixture
@@ -85,7 +85,7 @@ def by_acquire(lock: quorate.Lock) -> Iterator[quorate.Lease]:
     lock.release()
 
 
-class Acquiring(Wrapper):
+class AcquireWrapper(Wrapper):
     def __enter__(self) -> Any:
         return self.lock.acquire()
 
@@ -99,7 +99,7 @@ class Acquiring(Wrapper):
         self.__exit__()
 
 
-class Helped(Wrapper):
+class IndirectWrapper(Wrapper):
     def __enter__(self) -> Any:
         return self.take()
 
@@ -108,12 +108,12 @@ class Helped(Wrapper):
 
 
 def by_acquiring_wrapper(lock: quorate.Lock) -> Iterator[quorate.Lease]:
-    with Acquiring(lock) as lease:
+    with AcquireWrapper(lock) as lease:
         yield lease
 
 
 def by_helper(lock: quorate.Lock) -> Iterator[quorate.Lease]:
-    with Helped(lock) as lease:
+    with IndirectWrapper(lock) as lease:
         yield lease
 
 
@@ -138,18 +138,18 @@ def by_push(lock: quorate.Lock) -> Iterator[quorate.Lease]:
         by_push,
     ],
 )
-def test_generators_in_a_pool_release_their_own_slots(
+def test_generators_in_thread_pool_release_own_slots(
     lock: quorate.Lock, threads: list[ThreadPoolExecutor], request_: Callable[[quorate.Lock], Iterator[quorate.Lease]]
 ) -> None:
-    chance = random.Random(54)
+    rng = random.Random(54)
     running: list[tuple[Iterator[quorate.Lease], quorate.Lease]] = []
     for step in itertools.count():
         if step < 30 and len(running) < SLOTS:
             generator = request_(lock)
-            running.append((generator, chance.choice(threads).submit(generator.__next__).result()))
+            running.append((generator, rng.choice(threads).submit(generator.__next__).result()))
         elif running:
-            generator, lease = running.pop(chance.randrange(len(running)))
-            assert chance.choice(threads).submit(list, generator).result() == []
+            generator, lease = running.pop(rng.randrange(len(running)))
+            assert rng.choice(threads).submit(list, generator).result() == []
             assert not lease and all(other for _, other in running), step
         else:
             break
@@ -172,13 +172,13 @@ async def by_async_exit_stack(lock: quorate.Lock) -> AsyncIterator[quorate.Async
 
 
 async def by_async_acquire(lock: quorate.Lock) -> AsyncIterator[quorate.AsyncLease]:
-    async with Acquiring(lock) as lease:
+    async with AcquireWrapper(lock) as lease:
         yield lease
 
 
 @pytest.mark.parametrize("has_tasks", [False, True])
 @pytest.mark.parametrize("request_", [by_async_statement, by_async_wrapper, by_async_exit_stack, by_async_acquire])
-def test_async_generators_release_their_own_slots(lock: quorate.Lock, request_: Any, has_tasks: bool) -> None:
+def test_async_generators_release_own_slots(lock: quorate.Lock, request_: Any, has_tasks: bool) -> None:
     async def advance(generator: AsyncIterator[quorate.AsyncLease]) -> quorate.AsyncLease | None:
         async for lease in generator:
             return lease
@@ -200,7 +200,7 @@ def test_async_generators_release_their_own_slots(lock: quorate.Lock, request_: 
 
 @pytest.mark.parametrize("limit", [1, 2])
 @pytest.mark.parametrize("request_", [by_acquire, by_acquiring_wrapper])
-def test_a_second_release_leaves_the_leases_of_others(request_: Any, limit: int) -> None:
+def test_double_release_does_not_affect_other_leases(request_: Any, limit: int) -> None:
     lock = quorate.testing.Voters().lock("early", limit=limit)
     first, second, third = (request_(lock) for _ in range(3))
     next(first).release()
@@ -222,7 +222,7 @@ def test_a_second_release_leaves_the_leases_of_others(request_: Any, limit: int)
     assert lease
 
 
-def test_a_lock_without_a_limit_can_be_left_to_another_coroutine_of_the_thread() -> None:
+def test_another_coroutine_can_release_exclusive_lock() -> None:
     lock = quorate.testing.Voters().lock("hooks")
 
     async def start() -> quorate.Lease:
@@ -236,13 +236,13 @@ def test_a_lock_without_a_limit_can_be_left_to_another_coroutine_of_the_thread()
     assert not lease
 
 
-def test_a_generator_expression_acquires_for_its_caller(lock: quorate.Lock) -> None:
+def test_caller_can_release_lock_acquired_in_generator_expression(lock: quorate.Lock) -> None:
     assert all(each.acquire() for each in [lock])
     lock.release()
     assert lock.holders() == []
 
 
-def test_blocks_of_one_function_that_end_by_hand_keep_their_slots_until_the_last_has_ended(lock: quorate.Lock) -> None:
+def test_manual_exits_defer_release_until_last_exit(lock: quorate.Lock) -> None:
     leases = [lock.__enter__(), lock.__enter__()]
     lock.__exit__(None, None, None)
     assert all(leases)
@@ -250,7 +250,7 @@ def test_blocks_of_one_function_that_end_by_hand_keep_their_slots_until_the_last
     assert not any(leases)
 
 
-def test_a_block_that_has_lost_its_lock_leaves_that_of_the_next_block() -> None:
+def test_exiting_lost_block_does_not_release_next_holder() -> None:
     voters = quorate.testing.Voters()
     lock = voters.lock("lost")
     first, second = by_statement(lock), by_statement(lock)
@@ -264,7 +264,7 @@ def test_a_block_that_has_lost_its_lock_leaves_that_of_the_next_block() -> None:
 
 
 @pytest.mark.parametrize("leaving", [1, 2], ids=["the thread of another block", "a third thread"])
-def test_blocks_that_cannot_be_told_apart_keep_their_slots_until_the_last_has_ended(
+def test_ambiguous_cross_thread_exits_defer_release(
     lock: quorate.Lock, threads: list[ThreadPoolExecutor], leaving: int
 ) -> None:
     with lock as own:
@@ -276,17 +276,15 @@ def test_blocks_that_cannot_be_told_apart_keep_their_slots_until_the_last_has_en
     eventually("all are free", lambda: lock.holders() == [])
 
 
-def test_hooks_that_enter_and_leave_in_one_thread_release_its_slot(
-    lock: quorate.Lock, threads: list[ThreadPoolExecutor]
-) -> None:
+def test_manual_exit_releases_slot_of_same_thread(lock: quorate.Lock, threads: list[ThreadPoolExecutor]) -> None:
     leases = [thread.submit(lambda: lock.__enter__()).result() for thread in threads[:2]]
     for thread, expected in zip(threads, ([False, True], [False, False])):
         thread.submit(lambda: lock.__exit__(None, None, None)).result()
         assert list(map(bool, leases)) == expected
 
 
-def test_an_election_goes_on_until_its_last_block_has_ended(one: Servers) -> None:
-    election = one.voters().election("shared blocks", ttl=600)
+def test_election_runs_until_last_block_exits(one_server: Servers) -> None:
+    election = one_server.voters().election("shared blocks", ttl=600)
     with election:
         with election:
             leadership = eventually("it leads", lambda: election.leadership)
@@ -295,9 +293,9 @@ def test_an_election_goes_on_until_its_last_block_has_ended(one: Servers) -> Non
 
 
 @pytest.mark.parametrize("form", ["block", "await", "decorator", "campaign"])
-def test_a_cancellation_at_each_await_leaves_no_name_locked(one: Servers, form: str) -> None:
+def test_cancellation_at_any_await_leaks_no_lock(one_server: Servers, form: str) -> None:
     name = uuid.uuid4().hex
-    voters = one.voters()
+    voters = one_server.voters()
     lock = voters.lock(name, ttl=600, wait=WAIT_TIMEOUT)
 
     async def work() -> None:
@@ -343,8 +341,8 @@ def test_a_cancellation_at_each_await_leaves_no_name_locked(one: Servers, form: 
 
 
 @pytest.mark.parametrize("has_block", [True, False])
-def test_ctrl_c_at_each_call_leaves_no_name_locked(one: Servers, has_block: bool) -> None:
-    lock = one.voters().lock(uuid.uuid4().hex, ttl=600, wait=WAIT_TIMEOUT)
+def test_ctrl_c_at_any_call_leaks_no_lock(one_server: Servers, has_block: bool) -> None:
+    lock = one_server.voters().lock(uuid.uuid4().hex, ttl=600, wait=WAIT_TIMEOUT)
     # Keep the exceptions and the locals of their tracebacks alive, as a REPL or an error tracker does.
     errors = []
 

@@ -26,7 +26,7 @@ except quorate.NotAcquiredError as error:
     os._exit(0)
 """
 #: Another host: a time namespace with other offsets. It has to be entered before the package starts threads.
-ELSEWHERE = f"""
+JOB_ON_OTHER_HOST = f"""
 import os, sys
 namespaces = ["--time", "--boottime=1000", "--monotonic=1000", "--fork", "--kill-child"]
 if os.system("unshare --uts true 2>/dev/null") != 0:
@@ -35,7 +35,7 @@ os.execvp("unshare", ["unshare", *namespaces, sys.executable, "-u", "-c", {JOB!r
 """
 #: On a busy machine a server may respond too late to count as unused, so each scenario gets several sets of servers.
 SETS = 3
-WAYS: dict[str, tuple[int, dict[str, float]]] = {
+SCENARIOS: dict[str, tuple[int, dict[str, float]]] = {
     "one server and no limit": (1, {}),
     "three servers and a short wait": (3, {"wait": 0.3}),
     "five servers": (5, {"wait": 5}),
@@ -48,21 +48,21 @@ TIMED_OUT = ("UndecidedError", "VotersMissingError")
 Run = Callable[..., Program]
 
 
-def start(run: Run, servers: Servers, name: str, work: float = 0, code: str = JOB, **settings: float) -> Program:
-    return run(code, json.dumps(servers.urls()), name, json.dumps(settings), str(work))
+def start(run_python: Run, servers: Servers, name: str, work: float = 0, code: str = JOB, **settings: float) -> Program:
+    return run_python(code, json.dumps(servers.urls()), name, json.dumps(settings), str(work))
 
 
 def outcome(program: Program) -> dict[str, Any]:
     """What the job has printed, and its log."""
-    code, output = program.ended()
+    code, output = program.wait_for_exit()
     assert code == 0, output
     line, _, log = output.partition("\n")
     return {**json.loads(line), "log": log}
 
 
-def try_once(run: Run, servers: Servers, name: str, ttl: float) -> dict[str, Any]:
+def try_once(run_python: Run, servers: Servers, name: str, ttl: float) -> dict[str, Any]:
     def decided() -> dict[str, Any] | None:
-        tried = outcome(start(run, servers, name, wait=0, ttl=ttl))
+        tried = outcome(start(run_python, servers, name, wait=0, ttl=ttl))
         return None if tried["error"] in TIMED_OUT else tried
 
     tried: dict[str, Any] = eventually("a try is decided", decided)
@@ -70,61 +70,59 @@ def try_once(run: Run, servers: Servers, name: str, ttl: float) -> dict[str, Any
 
 
 def crash(holder: Program) -> None:
-    assert json.loads(holder.line()) == {"error": None}
+    assert json.loads(holder.read_line()) == {"error": None}
     holder.kill()
     holder.wait()
 
 
-@pytest.mark.parametrize("way", WAYS)
-def test_the_first_lock_on_unused_servers_is_there_at_once(
-    way: str, new_servers: Callable[..., Servers], run: Run
+@pytest.mark.parametrize("scenario", SCENARIOS)
+def test_first_lock_on_unused_servers_is_immediate(
+    scenario: str, new_servers: Callable[..., Servers], run_python: Run
 ) -> None:
-    count, settings = WAYS[way]
+    count, settings = SCENARIOS[scenario]
     sets = [new_servers(count, is_new=True) for _ in range(SETS)]
     # The default TTL plus 3 s.
     time.sleep(13)
-    names = [f"invoice-{number}" for number in range(8 if "many" in way else 1)]
+    names = [f"invoice-{number}" for number in range(8 if "many" in scenario else 1)]
     for servers in sets:
         # The jobs request their locks together, once all interpreters have started.
         begin = time.time() + len(names) / 4
         code = JOB.replace("try:", f"time.sleep(max(0, {begin} - time.time()))\ntry:")
-        jobs = [start(run, servers, name, 0, code, **settings) for name in names]
+        jobs = [start(run_python, servers, name, 0, code, **settings) for name in names]
         outcomes = [outcome(job) for job in jobs]
         for place, name in enumerate(names):
             while outcomes[place]["error"] in TIMED_OUT and time.time() < begin + 10:
-                outcomes[place] = outcome(start(run, servers, name, 0, JOB, **settings))
+                outcomes[place] = outcome(start(run_python, servers, name, 0, JOB, **settings))
         if time.time() < begin + 10 and all(tried == {"error": None, "log": ""} for tried in outcomes):
             return
     pytest.fail(str(outcomes))
 
 
-def test_on_the_host_of_a_crashed_holder_the_first_try_after_the_ttl_succeeds(three: Servers, run: Run) -> None:
-    crash(start(run, three, "crashed here", 60, ttl=3))
+def test_crashed_local_holder_is_replaced_after_ttl(three_servers: Servers, run_python: Run) -> None:
+    crash(start(run_python, three_servers, "crashed here", 60, ttl=3))
     time.sleep(3)
-    assert try_once(run, three, "crashed here", 3) == {"error": None, "log": ""}
+    assert try_once(run_python, three_servers, "crashed here", 3) == {"error": None, "log": ""}
 
 
-def test_on_another_host_the_first_try_says_when_the_next_one_succeeds(three: Servers, run: Run) -> None:
-    crash(start(run, three, "crashed elsewhere", 60, ELSEWHERE, ttl=3))
+def test_crashed_remote_holder_gives_accurate_retry_in(three_servers: Servers, run_python: Run) -> None:
+    crash(start(run_python, three_servers, "crashed elsewhere", 60, JOB_ON_OTHER_HOST, ttl=3))
     time.sleep(3.3)
-    first = try_once(run, three, "crashed elsewhere", 3)
+    first = try_once(run_python, three_servers, "crashed elsewhere", 3)
     assert (first["error"], first["holder"], first["log"]) == ("TakenError", "job", "")
     assert first["renewed_ago"] >= 3 and 1.5 < first["retry_in"] < 3.1
     assert "last renewed" in first["text"] and "a retry can succeed in" in first["text"]
     time.sleep(first["retry_in"] + 0.3)
-    assert try_once(run, three, "crashed elsewhere", 3)["error"] is None
+    assert try_once(run_python, three_servers, "crashed elsewhere", 3)["error"] is None
 
 
-def test_a_lock_that_has_to_wait_says_so_once_without_any_setup_of_logging(
-    new_servers: Callable[..., Servers], run: Run
-) -> None:
+def test_forced_wait_is_logged_once_by_default(new_servers: Callable[..., Servers], run_python: Run) -> None:
     servers = new_servers(1)
     servers[0].client.flushall()
-    (line,) = outcome(start(run, servers, "waits", ttl=3))["log"].splitlines()
+    (line,) = outcome(start(run_python, servers, "waits", ttl=3))["log"].splitlines()
     assert line.startswith("waiting ") and " s at the earliest: the voters have just been started" in line
 
-    crash(start(run, servers, "waits", 60, ELSEWHERE, ttl=3))
-    (line,) = outcome(start(run, servers, "waits", ttl=3))["log"].splitlines()
+    crash(start(run_python, servers, "waits", 60, JOB_ON_OTHER_HOST, ttl=3))
+    (line,) = outcome(start(run_python, servers, "waits", ttl=3))["log"].splitlines()
     assert line.startswith("waiting ") and "may have crashed" in line and 'holder="job"' in line
 
 
@@ -138,21 +136,21 @@ def test_ordinary_contention_is_not_logged(voters: quorate.Voters, caplog: pytes
     assert "contended" not in caplog.text
 
 
-def test_ttls_that_are_too_far_apart_are_logged(new_servers: Callable[..., Servers], run: Run) -> None:
+def test_ttl_mismatch_is_logged(new_servers: Callable[..., Servers], run_python: Run) -> None:
     servers = new_servers(1)
-    holder = start(run, servers, "apart", 60, ttl=2)
-    assert json.loads(holder.line()) == {"error": None}
-    waiting = start(run, servers, "apart", ttl=20)
+    holder = start(run_python, servers, "apart", 60, ttl=2)
+    assert json.loads(holder.read_line()) == {"error": None}
+    waiting = start(run_python, servers, "apart", ttl=20)
     assert waiting.stderr is not None
     assert "more than a factor of two" in waiting.stderr.readline()
     waiting.kill()
     holder.kill()
     time.sleep(2.2)
-    tried = try_once(run, servers, "apart", 20)
+    tried = try_once(run_python, servers, "apart", 20)
     assert tried["error"] is None and "use one ttl for this name" in tried["log"]
 
 
-def test_one_odd_voter_is_logged_once_and_stops_no_lock(
+def test_mismatched_voter_neither_floods_log_nor_blocks_locks(
     new_servers: Callable[..., Servers], caplog: pytest.LogCaptureFixture
 ) -> None:
     servers = new_servers(3)
@@ -164,7 +162,7 @@ def test_one_odd_voter_is_logged_once_and_stops_no_lock(
     assert caplog.text.count("another configuration") < 5
 
 
-def test_the_background_takes_part_again_once_the_voters_are_repaired(
+def test_background_campaign_resumes_after_voter_repair(
     new_servers: Callable[..., Servers], caplog: pytest.LogCaptureFixture
 ) -> None:
     servers = new_servers(1)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import pytest
 from conftest import Program, Servers
-from test_servers import BEGINNINGS
+from test_servers import PRELUDES
 
 SETUP = """
 import asyncio, logging, quorate, sys
@@ -41,14 +41,18 @@ WAITERS = {
     "main thread": SETUP + WAIT.format("lease.wait()"),
     "other thread": SETUP + WAIT.format("ThreadPoolExecutor().submit(lease.wait, 600).result()"),
     "asyncio": SETUP + AWAIT,
-    **{kind: BEGINNINGS[kind] + SETUP + WAIT.format("join(spawn(lease.wait))") for kind in ("gevent", "eventlet")},
+    **{kind: PRELUDES[kind] + SETUP + WAIT.format("join(spawn(lease.wait))") for kind in ("gevent", "eventlet")},
 }
 
 
 @pytest.mark.parametrize("kind", WAITERS)
-def test_wait_returns(kind: str, run: Callable[..., Program], one: Servers) -> None:
-    program = run(WAITERS[kind], one[0].url, f"starved {kind}", env={**os.environ, "PYTHONWARNINGS": "ignore"})
-    assert program.ended() == (0, "lapsed False\n")
+def test_wait_returns_while_renewal_thread_is_starved(
+    kind: str, run_python: Callable[..., Program], one_server: Servers
+) -> None:
+    program = run_python(
+        WAITERS[kind], one_server[0].url, f"starved {kind}", env={**os.environ, "PYTHONWARNINGS": "ignore"}
+    )
+    assert program.wait_for_exit() == (0, "lapsed False\n")
 
 
 BLOCK = """
@@ -87,6 +91,8 @@ BLOCKS = {
 
 
 @pytest.mark.parametrize("kind", BLOCKS)
-def test_a_task_is_cancelled_once(kind: str, run: Callable[..., Program], one: Servers) -> None:
-    program = run(SETUP + BLOCKS[kind], one[0].url, f"starved {kind}")
-    assert program.ended() == (0, "False\ncleaned up\ncancelled\n")
+def test_task_is_cancelled_once_while_renewal_thread_is_starved(
+    kind: str, run_python: Callable[..., Program], one_server: Servers
+) -> None:
+    program = run_python(SETUP + BLOCKS[kind], one_server[0].url, f"starved {kind}")
+    assert program.wait_for_exit() == (0, "False\ncleaned up\ncancelled\n")

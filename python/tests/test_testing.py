@@ -14,7 +14,7 @@ from quorate.compat import Redlock
 from quorate.testing import Voters
 
 
-def test_a_lost_lock_is_false_and_free_and_ends_its_block_with_an_error() -> None:
+def test_lose_frees_lock_and_raises_on_block_exit() -> None:
     voters = Voters("redis://ignored", password="ignored")
     with pytest.raises(quorate.LeaseLostError), voters.lock_all([1, 2]) as lease:
         assert lease and lease.verify() and lease.remaining() == 10 and not Voters().lock(2).locked()
@@ -28,14 +28,14 @@ def test_a_lost_lock_is_false_and_free_and_ends_its_block_with_an_error() -> Non
         pickle.dumps(voters)
 
 
-def test_one_slot_can_get_lost() -> None:
+def test_lose_can_target_one_slot() -> None:
     voters = Voters()
     leases = [voters.lock("slots", limit=3).acquire() for _ in range(3)]
     voters.lose("slots", slot=1)
     assert [bool(lease) for lease in leases] == [True, False, True]
 
 
-def test_waits_end_by_a_release_a_limit_or_a_cancellation() -> None:
+def test_in_memory_wait_ends_on_release_timeout_or_cancellation() -> None:
     voters = Voters()
 
     async def main() -> None:
@@ -64,7 +64,7 @@ def test_waits_end_by_a_release_a_limit_or_a_cancellation() -> None:
     assert manager.lock("compat", 60_000) and not manager.lock("compat", 60_000)
 
 
-def test_a_candidate_that_loses_campaigns_again_after_those_who_wait() -> None:
+def test_deposed_leader_queues_behind_waiting_candidates() -> None:
     voters = Voters()
     terms = []
     for leadership in voters.election("loop"):
@@ -91,7 +91,7 @@ def test_a_candidate_that_loses_campaigns_again_after_those_who_wait() -> None:
         voters.election("")
 
 
-def test_a_set_gives_each_leadership_again_after_a_loss() -> None:
+def test_set_yields_leadership_again_after_loss() -> None:
     voters = Voters()
     with ThreadPoolExecutor() as threads, voters.elections(range(2)) as shards:
         first, second = next(shards), next(shards)

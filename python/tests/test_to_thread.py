@@ -37,8 +37,8 @@ def work() -> Iterator[Work]:
 
 
 @pytest.fixture(params=["real", "in memory"])
-def voters(request: pytest.FixtureRequest, one: Servers) -> quorate.Voters:
-    return one.voters() if request.param == "real" else quorate.testing.Voters()
+def voters(request: pytest.FixtureRequest, one_server: Servers) -> quorate.Voters:
+    return one_server.voters() if request.param == "real" else quorate.testing.Voters()
 
 
 @pytest.fixture
@@ -52,7 +52,7 @@ async def settle() -> None:
         await asyncio.sleep(0)
 
 
-def test_it_passes_on_arguments_context_result_and_error(lock: quorate.Lock) -> None:
+def test_to_thread_forwards_arguments_context_result_and_error(lock: quorate.Lock) -> None:
     request = contextvars.ContextVar[int]("request")
 
     async def main() -> None:
@@ -72,9 +72,7 @@ def test_it_passes_on_arguments_context_result_and_error(lock: quorate.Lock) -> 
 
 
 @pytest.mark.parametrize("cancellations", [1, 2])
-def test_a_cancelled_task_keeps_the_lock_until_the_thread_has_returned(
-    lock: quorate.Lock, work: Work, cancellations: int
-) -> None:
+def test_cancelled_task_keeps_lock_until_thread_returns(lock: quorate.Lock, work: Work, cancellations: int) -> None:
     leases = []
 
     async def handle() -> None:
@@ -99,7 +97,7 @@ def test_a_cancelled_task_keeps_the_lock_until_the_thread_has_returned(
 
 
 @pytest.mark.parametrize("ending", ["block", "release", "turn"])
-def test_a_release_waits_for_the_threads_of_other_tasks(voters: quorate.Voters, work: Work, ending: str) -> None:
+def test_release_waits_for_threads_of_other_tasks(voters: quorate.Voters, work: Work, ending: str) -> None:
     name = uuid.uuid4().hex
     lock = voters.lock(name, ttl=600, wait=WAIT_TIMEOUT)
     leases, tasks = [], []
@@ -139,7 +137,7 @@ def test_a_release_waits_for_the_threads_of_other_tasks(voters: quorate.Voters, 
         loop.close()
 
 
-def test_a_task_that_has_left_its_thread_behind_can_wait_for_the_lock_again(lock: quorate.Lock, work: Work) -> None:
+def test_task_can_relock_while_abandoned_thread_runs(lock: quorate.Lock, work: Work) -> None:
     async def main() -> None:
         with pytest.raises(asyncio.CancelledError):
             async with lock as first:
@@ -154,7 +152,7 @@ def test_a_task_that_has_left_its_thread_behind_can_wait_for_the_lock_again(lock
     asyncio.run(main())
 
 
-def test_a_function_that_has_not_begun_is_dropped(lock: quorate.Lock, work: Work) -> None:
+def test_cancellation_skips_queued_function(lock: quorate.Lock, work: Work) -> None:
     calls: list[int] = []
 
     async def main() -> None:
@@ -174,7 +172,7 @@ def test_a_function_that_has_not_begun_is_dropped(lock: quorate.Lock, work: Work
 
 
 @pytest.mark.parametrize("is_queued", [True, False])
-def test_a_function_does_not_begin_once_the_lock_is_lost(work: Work, is_queued: bool) -> None:
+def test_to_thread_skips_function_after_lease_loss(work: Work, is_queued: bool) -> None:
     voters = quorate.testing.Voters()
     calls: list[int] = []
 
@@ -196,7 +194,7 @@ def test_a_function_does_not_begin_once_the_lock_is_lost(work: Work, is_queued: 
     assert calls == []
 
 
-def test_the_thread_sees_that_the_lock_is_lost() -> None:
+def test_thread_sees_lost_lease() -> None:
     voters = quorate.testing.Voters()
     seen = []
 

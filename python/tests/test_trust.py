@@ -16,10 +16,10 @@ from conftest import WAIT_TIMEOUT, Server
 def server(tmp_path: Path) -> Iterator[Server]:
     started = Server(tmp_path, "--rename-command", "INFO", "")
     yield started
-    started.end()
+    started.stop()
 
 
-def test_all_locks_at_once_on_a_new_or_flushed_server_also_after_pickling(server: Server) -> None:
+def test_trust_all_locks_immediately_on_new_or_flushed_server(server: Server) -> None:
     voters = pickle.loads(pickle.dumps(quorate.Voters(server.url, trust_servers="all")))
     terms = []
     for _ in range(2):
@@ -29,7 +29,7 @@ def test_all_locks_at_once_on_a_new_or_flushed_server_also_after_pickling(server
     assert terms[0] < terms[1]
 
 
-def test_the_refusal_names_data_which_works_and_keeps_other_modes_out(server: Server) -> None:
+def test_trust_data_works_without_info_and_excludes_other_modes(server: Server) -> None:
     with pytest.raises(quorate.QuorateError, match="trustServers: data"), quorate.Voters(server.url).lock("a", wait=1):
         pass
     with quorate.Voters(server.url, trust_servers="data").lock("a", ttl=3, wait=WAIT_TIMEOUT):
@@ -40,6 +40,6 @@ def test_the_refusal_names_data_which_works_and_keeps_other_modes_out(server: Se
 
 
 @pytest.mark.parametrize("mode", ["Data", "", None, True])
-def test_an_unknown_mode_is_refused(mode: Any) -> None:
+def test_unknown_trust_mode_is_rejected(mode: Any) -> None:
     with pytest.raises(quorate.SettingError, match='must be "none", "data" or "all"'):
         quorate.Voters("unix:///dev/null", trust_servers=mode)

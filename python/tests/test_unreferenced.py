@@ -46,19 +46,19 @@ def by_a_campaign(voters: quorate.Voters, name: str) -> None:
 @pytest.mark.parametrize(
     "take", [in_an_if, as_a_statement, by_a_function_that_returns, by_a_thread_that_ends, awaited, by_a_campaign]
 )
-def test_it_stays_locked_with_a_warning(
-    take: Callable[[quorate.Voters, str], None], one: Servers, caplog: pytest.LogCaptureFixture
+def test_dropped_lease_stays_held_and_warns(
+    take: Callable[[quorate.Voters, str], None], one_server: Servers, caplog: pytest.LogCaptureFixture
 ) -> None:
     name = take.__name__
-    take(one.voters(), name)
+    take(one_server.voters(), name)
     gc.collect()
     with pytest.raises(quorate.TakenError):
-        one.voters().lock(name, wait=1).acquire().release()
+        one_server.voters().lock(name, wait=1).acquire().release()
     eventually("a warning", lambda: f"'{name}' (term" in caplog.text)
     assert "stays locked until this program ends" in caplog.text
 
 
-def test_it_is_extended_and_released_at_the_end_of_the_program(one: Servers, run: Callable[..., Program]) -> None:
+def test_dropped_lease_is_renewed_until_exit(one_server: Servers, run_python: Callable[..., Program]) -> None:
     code = """
 import quorate, signal, sys
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
@@ -66,16 +66,16 @@ if quorate.Voters(sys.argv[1]).lock("digest", ttl=4).acquire():
     print("works")
     signal.pause()
 """
-    program = run(code, one[0].url)
-    assert program.line() == "works"
+    program = run_python(code, one_server[0].url)
+    assert program.read_line() == "works"
     with pytest.raises(quorate.TakenError):
-        one.voters().lock("digest", ttl=4, wait=6).acquire().release()
+        one_server.voters().lock("digest", ttl=4, wait=6).acquire().release()
     program.terminate()
-    assert program.ended()[0] == 0
-    assert not one[0].client.exists("quorate:{digest}:lease")
+    assert program.wait_for_exit()[0] == 0
+    assert not one_server[0].client.exists("quorate:{digest}:lease")
 
 
-def test_it_is_free_again_once_it_is_lost(new_servers: Callable[..., Servers]) -> None:
+def test_dropped_lease_is_freed_after_loss(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(1)
     voters = servers.voters()
     voters.lock("lost", ttl=2).acquire()
@@ -87,8 +87,8 @@ def test_it_is_free_again_once_it_is_lost(new_servers: Callable[..., Servers]) -
     voters.lock("lost", ttl=2, wait=WAIT_TIMEOUT).acquire().release()
 
 
-def test_the_next_campaign_of_the_same_election_releases_it(one: Servers) -> None:
-    election = one.voters().election("turns without release")
+def test_next_campaign_releases_dropped_leadership(one_server: Servers) -> None:
+    election = one_server.voters().election("turns without release")
     terms = [election.campaign(wait=WAIT_TIMEOUT).term for _ in range(3)]
     assert terms == sorted(set(terms))
     with election.campaign(wait=WAIT_TIMEOUT) as leadership:
@@ -97,8 +97,8 @@ def test_the_next_campaign_of_the_same_election_releases_it(one: Servers) -> Non
         assert leadership
 
 
-def test_a_lease_that_was_released_causes_no_warning(one: Servers, caplog: pytest.LogCaptureFixture) -> None:
-    voters = one.voters()
+def test_dropping_released_lease_does_not_warn(one_server: Servers, caplog: pytest.LogCaptureFixture) -> None:
+    voters = one_server.voters()
     voters.lock("tidy").acquire().release()
     with voters.lock("tidy").acquire():
         pass

@@ -28,10 +28,10 @@ func TestBench(t *testing.T) {
 	try := func(t *testing.T, fault fault, electBy string) {
 		t.Run(fault.name+" "+electBy, func(test *testing.T) {
 			t := newTrial(test)
-			leader, standby := t.pair(electBy, electBy)
+			leader, standby := t.startPair(electBy, electBy)
 			// Inject the fault at a random point between renewals, and between the standby's polls.
 			time.Sleep(time.Second + rand.N(4*time.Second))
-			fault.cause(t, leader, standby)
+			fault.inject(t, leader, standby)
 			gap := t.gap(leader, standby)
 			if gap <= 0 && electBy == "quorate" {
 				t.Errorf("both have worked for %v", -gap)
@@ -66,7 +66,7 @@ func TestBench(t *testing.T) {
 func eachCase(do func(fault fault, electBy string)) {
 	for _, fault := range faults {
 		do(fault, "quorate")
-		if fault.isCommon {
+		if fault.appliesToKubeLease {
 			do(fault, "lease")
 		}
 	}

@@ -15,8 +15,8 @@ import (
 // buildAsDocumented builds the operator in a separate project, following docs/libraries/go.md. It runs the steps of
 // kubebuilder's Dockerfile, each with only the files that the image has at that point. Flags in $GOFLAGS, such as
 // -race, apply to the build.
-func buildByThePage(t testbed.T) string {
-	checkout, home, image := testbed.Checkout(t), testbed.Folder(t), testbed.Folder(t)
+func buildAsDocumented(t testbed.T) string {
+	checkout, home, image := testbed.RepoRoot(t), testbed.TempDir(t), testbed.TempDir(t)
 	page, err := os.ReadFile(filepath.Join(checkout, "docs/libraries/go.md"))
 	testbed.Check(t, err)
 	project := filepath.Join(home, "project")
@@ -24,16 +24,16 @@ func buildByThePage(t testbed.T) string {
 	copyFiles(t, filepath.Join(checkout, "go/examples"), project, func(path string) bool { return !strings.HasPrefix(path, "trials/") })
 	run(t, project, "go mod edit -module example.com/counter -dropreplace quorate.dev/go -dropreplace quorate.dev/go/operator"+
 		" -droprequire quorate.dev/go -droprequire quorate.dev/go/operator")
-	run(t, project, block(t, string(page), "sh"))
+	run(t, project, codeBlock(t, string(page), "sh"))
 
-	notIgnored := strings.TrimPrefix(block(t, string(page), "gitignore"), "!") + "/"
+	notIgnored := strings.TrimPrefix(codeBlock(t, string(page), "gitignore"), "!") + "/"
 	isModuleFile := func(path string) bool { return path == "go.mod" || path == "go.sum" }
 	isInContext := func(path string) bool {
 		isSource := strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go")
 		return isSource || isModuleFile(path) || strings.HasPrefix(path, notIgnored)
 	}
 	copyFiles(t, project, image, isModuleFile)
-	added := strings.Fields(block(t, string(page), "dockerfile"))
+	added := strings.Fields(codeBlock(t, string(page), "dockerfile"))
 	if len(added) != 3 || added[0] != "COPY" {
 		t.Fatalf("the page's line for the Dockerfile is not COPY FROM TO: %q", added)
 	}
@@ -48,7 +48,7 @@ func buildByThePage(t testbed.T) string {
 }
 
 // codeBlock returns the page's first code block in the given language.
-func block(t testbed.T, page, language string) string {
+func codeBlock(t testbed.T, page, language string) string {
 	_, rest, found := strings.Cut(page, "```"+language+"\n")
 	if !found {
 		t.Fatalf("the page has no block of %s", language)

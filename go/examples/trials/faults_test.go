@@ -15,10 +15,10 @@ func TestReconcilesNeverOverlapAndTermsGrow(t *testing.T) {
 	for _, fault := range faults {
 		t.Run(fault.name, func(test *testing.T) {
 			t := newTrial(test)
-			leader, standby := t.pair("quorate", "quorate")
-			leader.beginsJob(t)
-			fault.cause(t, leader, standby)
-			t.handsOver(leader, standby)
+			leader, standby := t.startPair("quorate", "quorate")
+			leader.waitForNextJob(t)
+			fault.inject(t, leader, standby)
+			t.expectHandover(leader, standby)
 			if end := leader.Wait(t); fault.exit != "" && end != fault.exit {
 				t.Errorf("the leader has ended with %s", end)
 			}
@@ -29,56 +29,56 @@ func TestReconcilesNeverOverlapAndTermsGrow(t *testing.T) {
 	}
 }
 
-func TestTheLeaseIsHeldUntilASlowReconcileHasEnded(test *testing.T) {
+func TestLeaseIsHeldUntilSlowReconcileReturns(test *testing.T) {
 	t := newTrial(test)
-	leader, standby := t.pair("quorate", "quorate", "--job", "12s")
+	leader, standby := t.startPair("quorate", "quorate", "--job", "12s")
 	// The job takes longer than the TTL.
-	leader.beginsJob(t)
+	leader.waitForNextJob(t)
 	leader.Signal(syscall.SIGTERM)
-	t.handsOver(leader, standby)
-	leader.Succeeds(t)
+	t.expectHandover(leader, standby)
+	leader.WaitForSuccess(t)
 }
 
-func TestAReconcileThatDoesNotEndTakesTheProcessWithIt(test *testing.T) {
+func TestHungReconcileTerminatesProcess(test *testing.T) {
 	t := newTrial(test)
-	leader, standby := t.pair("quorate", "quorate", "--job", "1h")
+	leader, standby := t.startPair("quorate", "quorate", "--job", "1h")
 	cutOff(t, leader, standby)
-	t.handsOver(leader, standby)
+	t.expectHandover(leader, standby)
 }
 
-func TestAStandbyStopsAtOnceAndNeedsNoLease(test *testing.T) {
+func TestStandbyExitsCleanlyWithoutKubernetesLease(test *testing.T) {
 	t := newTrial(test)
-	_, standby := t.pair("quorate", "quorate")
+	_, standby := t.startPair("quorate", "quorate")
 	standby.Signal(syscall.SIGTERM)
-	standby.Succeeds(t)
+	standby.WaitForSuccess(t)
 	leases, err := cluster.CoordinationV1().Leases(t.name).List(t.Context(), metav1.ListOptions{})
 	if err != nil || len(leases.Items) > 0 {
 		t.Fatal(leases, err)
 	}
 }
 
-func TestTheMoveFromALease(t *testing.T) {
+func TestMigrationFromKubernetesLeaseNeverOverlaps(t *testing.T) {
 	t.Parallel()
 	for _, step := range [][2]string{{"lease", "both"}, {"both", "lease"}, {"both", "quorate"}} {
 		t.Run(step[0]+" to "+step[1], func(test *testing.T) {
 			t := newTrial(test)
-			leader, standby := t.pair(step[0], step[1])
+			leader, standby := t.startPair(step[0], step[1])
 			if step[0] == "lease" {
 				// The standby holds Quorate's lease, and must wait for the Kubernetes Lease.
-				standby.Prints(t, `"msg":"elected"`)
+				standby.WaitForOutput(t, `"msg":"elected"`)
 				for range 4 {
-					leader.beginsJob(t)
+					leader.waitForNextJob(t)
 				}
 			}
 			leader.Signal(syscall.SIGTERM)
-			t.handsOver(leader, standby)
-			leader.Succeeds(t)
+			t.expectHandover(leader, standby)
+			leader.WaitForSuccess(t)
 		})
 	}
 	t.Run("the loss of the Lease stops a holder of both", func(test *testing.T) {
 		t := newTrial(test)
-		leader, standby := t.pair("both", "lease")
+		leader, standby := t.startPair("both", "lease")
 		leader.isLeaseCut.Store(true)
-		t.handsOver(leader, standby)
+		t.expectHandover(leader, standby)
 	})
 }

@@ -40,14 +40,14 @@ var (
 func TestMain(m *testing.M) {
 	testbed.Main(m, func(t testbed.T) {
 		voters = testbed.StartVoters(t)
-		counter = buildByThePage(t)
+		counter = buildAsDocumented(t)
 		config = startAPIServer(t)
 	})
 }
 
 // startAPIServer starts etcd and the kube-apiserver of scripts/cluster.sh. Unlike that script, it needs no root.
 func startAPIServer(t testbed.T) *rest.Config {
-	folder, token := testbed.Folder(t), rand.Text()
+	folder, token := testbed.TempDir(t), rand.Text()
 	file := func(name string, content []byte) string {
 		testbed.Check(t, os.WriteFile(filepath.Join(folder, name), content, 0o600))
 		return filepath.Join(folder, name)
@@ -59,13 +59,13 @@ func startAPIServer(t testbed.T) *rest.Config {
 	testbed.Start(t, nil, "etcd", "--data-dir", filepath.Join(folder, "etcd"),
 		"--listen-client-urls", etcd, "--advertise-client-urls", etcd, "--listen-peer-urls", "http://127.0.0.1:0")
 	port := freePort(t)
-	server := testbed.Start(t, nil, filepath.Join(testbed.Checkout(t), ".tools/cluster/bin/kube-apiserver"),
+	server := testbed.Start(t, nil, filepath.Join(testbed.RepoRoot(t), ".tools/cluster/bin/kube-apiserver"),
 		"--etcd-servers", etcd, "--bind-address", "127.0.0.1", "--secure-port", port, "--cert-dir", folder,
 		"--advertise-address", "127.0.0.1", "--endpoint-reconciler-type", "none", "--service-cluster-ip-range", "10.0.0.0/24",
 		"--token-auth-file", file("tokens", []byte(token+",admin,admin,system:masters\n")), "--authorization-mode", "RBAC",
 		"--service-account-issuer", "https://kubernetes.default.svc",
 		"--service-account-key-file", key, "--service-account-signing-key-file", key)
-	server.Prints(t, "Serving securely")
+	server.WaitForOutput(t, "Serving securely")
 	config := &rest.Config{Host: "https://127.0.0.1:" + port, BearerToken: token, QPS: -1}
 	config.CAFile = filepath.Join(folder, "apiserver.crt")
 	cluster, err = kubernetes.NewForConfig(config)
@@ -100,7 +100,7 @@ func proxy(t *testing.T, isCut *atomic.Bool) string {
 		forward.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
-	file := filepath.Join(testbed.Folder(t), "kubeconfig")
+	file := filepath.Join(testbed.TempDir(t), "kubeconfig")
 	testbed.Check(t, os.WriteFile(file, fmt.Appendf(nil, kubeconfig, server.URL), 0o600))
 	return file
 }

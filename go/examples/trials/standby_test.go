@@ -36,7 +36,7 @@ func (c *calls) count(ctx context.Context) {
 	}
 }
 
-func TestAStandbyRunsSourcesAndEventHandlersUnlessWarmupIsOff(t *testing.T) {
+func TestStandbyRunsSourcesAndHandlersOnlyWithWarmup(t *testing.T) {
 	t.Parallel()
 	ctrl.SetLogger(logr.Discard())
 	for name, c := range map[string]struct{ ofManager, ofController *bool }{
@@ -77,7 +77,7 @@ func TestAStandbyRunsSourcesAndEventHandlersUnlessWarmupIsOff(t *testing.T) {
 			go func() { stopped <- mgr.Start(t.Context()) }()
 			t.Cleanup(func() { testbed.Check(t, <-stopped) })
 
-			agent.AwaitsCampaign(t)
+			agent.WaitForCampaign(t)
 			if isWarm {
 				testbed.Eventually(t, "a source and a handler on the standby", func() bool {
 					return sources.asStandby.Load() > 0 && handlers.asStandby.Load() > 0
@@ -96,13 +96,13 @@ func TestAStandbyRunsSourcesAndEventHandlersUnlessWarmupIsOff(t *testing.T) {
 	}
 }
 
-func TestWithoutAnAgentAnOperatorWorksWithTermZeroAndSaysSo(test *testing.T) {
+func TestNoAgentModeUsesTermZeroAndWarns(test *testing.T) {
 	t := newTrial(test)
-	variables := []string{"KUBECONFIG=" + proxy(test, new(atomic.Bool)), "QUORATE_NO_AGENT=true", "KUBERNETES_SERVICE_HOST="}
-	r := replica{Process: testbed.Start(t, variables, counter, "--namespace", t.name, "--elect-by", "both")}
-	r.Prints(t, "job ended")
+	env := []string{"KUBECONFIG=" + proxy(test, new(atomic.Bool)), "QUORATE_NO_AGENT=true", "KUBERNETES_SERVICE_HOST="}
+	r := replica{Process: testbed.Start(t, env, counter, "--namespace", t.name, "--elect-by", "both")}
+	r.WaitForOutput(t, "job ended")
 	r.Signal(syscall.SIGTERM)
-	if log := r.Succeeds(t); !strings.Contains(log, "without an agent") || strings.Contains(log, "acquired") || r.jobs()[0].term != 0 {
+	if log := r.WaitForSuccess(t); !strings.Contains(log, "without an agent") || strings.Contains(log, "acquired") || r.jobs()[0].term != 0 {
 		t.Error(log)
 	}
 }

@@ -49,26 +49,26 @@ func newTrial(t *testing.T) *trial {
 // start adds a replica that does one job after the other.
 func (t *trial) start(electBy string, flags ...string) *replica {
 	r := new(replica)
-	variables := []string{"KUBECONFIG=" + proxy(t.T, &r.isLeaseCut), "GORACE=atexit_sleep_ms=0"}
+	env := []string{"KUBECONFIG=" + proxy(t.T, &r.isLeaseCut), "GORACE=atexit_sleep_ms=0"}
 	if electBy != "lease" {
 		r.agent = voters.StartAgent(t, fmt.Sprint(t.name, "-", len(t.replicas)))
-		variables = append(variables, "QUORATE_SOCKET="+r.agent.Socket)
+		env = append(env, "QUORATE_SOCKET="+r.agent.Socket)
 	}
 	command := []string{counter, "--namespace", t.name, "--election", t.name, "--elect-by", electBy, "--every", "1ms"}
-	r.Process = testbed.Start(t, variables, append(command, flags...)...)
+	r.Process = testbed.Start(t, env, append(command, flags...)...)
 	t.replicas = append(t.replicas, r)
 	return r
 }
 
 // startPair starts a working leader, and a standby that has started its watch.
-func (t *trial) pair(leaderBy, standbyBy string, leaderFlags ...string) (leader, standby *replica) {
+func (t *trial) startPair(leaderBy, standbyBy string, leaderFlags ...string) (leader, standby *replica) {
 	leader = t.start(leaderBy, leaderFlags...)
-	leader.Prints(t, "job began")
+	leader.WaitForOutput(t, "job began")
 	standby = t.start(standbyBy)
-	standby.Prints(t, "Starting EventSource")
-	standby.Prints(t, "Attempting to acquire")
+	standby.WaitForOutput(t, "Starting EventSource")
+	standby.WaitForOutput(t, "Attempting to acquire")
 	if leaderBy != "lease" && standbyBy != "lease" {
-		standby.agent.AwaitsCampaign(t)
+		standby.agent.WaitForCampaign(t)
 	}
 	if len(standby.jobs()) > 0 {
 		t.Fatal("the standby works")
@@ -76,7 +76,7 @@ func (t *trial) pair(leaderBy, standbyBy string, leaderFlags ...string) (leader,
 	return leader, standby
 }
 
-func (r *replica) beginsJob(t *trial) {
+func (r *replica) waitForNextJob(t *trial) {
 	count := len(r.jobs())
 	testbed.Eventually(t, "the next job", func() bool { return len(r.jobs()) > count })
 }
@@ -120,7 +120,7 @@ func (r *replica) jobs() []job {
 
 // gap returns the time from the leader's last work to its successor's first job. It is negative if they overlapped.
 func (t *trial) gap(leader, next *replica) time.Duration {
-	next.Prints(t, "job ended")
+	next.WaitForOutput(t, "job ended")
 	leader.Signal(syscall.SIGCONT)
 	leader.Wait(t)
 	last := leader.jobs()[len(leader.jobs())-1]
@@ -128,8 +128,8 @@ func (t *trial) gap(leader, next *replica) time.Duration {
 	return next.jobs()[0].began.Sub(slices.MaxFunc([]time.Time{last.began, last.ended}, time.Time.Compare))
 }
 
-// handsOver checks that the next replica takes over without overlap, and writes a larger term into the object.
-func (t *trial) handsOver(leader, next *replica) {
+// expectHandover checks that the next replica takes over without overlap, and writes a larger term into the object.
+func (t *trial) expectHandover(leader, next *replica) {
 	if gap := t.gap(leader, next); gap <= 0 {
 		t.Errorf("both have worked for %v", -gap)
 	}
@@ -154,10 +154,10 @@ func (t *trial) handsOver(leader, next *replica) {
 
 // fault is something that happens to a leader.
 type fault struct {
-	name  string
-	cause func(t *trial, leader, standby *replica)
+	name   string
+	inject func(t *trial, leader, standby *replica)
 	// Whether the fault also applies to election by a Kubernetes Lease.
-	isCommon bool
+	appliesToKubeLease bool
 	// The leader's expected exit status, or "" if it cannot shut down gracefully.
 	exit string
 }
@@ -169,7 +169,7 @@ var faults = []fault{
 	{"cut off", cutOff, true, "exit status 1"},
 	{"agent hangs", func(_ *trial, r, _ *replica) { r.agent.Signal(syscall.SIGSTOP) }, false, "exit status 1"},
 	{"resign", func(t *trial, r, _ *replica) {
-		voters.Quorate(t, "resign", "--address", r.agent.Address).Succeeds(t)
+		voters.Quorate(t, "resign", "--address", r.agent.Address).WaitForSuccess(t)
 	}, false, "exit status 1"},
 	{"pause", pause, false, "exit status 1"},
 	{"switchover", func(t *trial, _, standby *replica) {
@@ -191,11 +191,11 @@ func cutOff(_ *trial, r, _ *replica) {
 }
 
 func pause(t *trial, leader, standby *replica) {
-	voters.Quorate(t, "pause", "--election", t.name, "--for", "1h").Succeeds(t)
+	voters.Quorate(t, "pause", "--election", t.name, "--for", "1h").WaitForSuccess(t)
 	leader.Wait(t)
 	time.Sleep(time.Second)
 	if len(standby.jobs()) > 0 {
 		t.Error("the standby works during the pause")
 	}
-	voters.Quorate(t, "resume", "--election", t.name).Succeeds(t)
+	voters.Quorate(t, "resume", "--election", t.name).WaitForSuccess(t)
 }

@@ -25,9 +25,9 @@ type Voters struct {
 // StartVoters starts three servers from $QUORATE_TEST_REDIS_70 or redis-server. Their agents run $QUORATE, or else the
 // checkout's target/debug/quorate.
 func StartVoters(t T) *Voters {
-	v := &Voters{program: cmp.Or(os.Getenv("QUORATE"), filepath.Join(Checkout(t), "target/debug/quorate"))}
+	v := &Voters{program: cmp.Or(os.Getenv("QUORATE"), filepath.Join(RepoRoot(t), "target/debug/quorate"))}
 	for range 3 {
-		folder := Folder(t)
+		folder := TempDir(t)
 		socket := filepath.Join(folder, "redis.sock")
 		Start(t, nil, cmp.Or(os.Getenv("QUORATE_TEST_REDIS_70"), "redis-server"),
 			"--port", "0", "--unixsocket", socket, "--dir", folder, "--save", "", "--repl-backlog-ttl", "0")
@@ -42,12 +42,12 @@ func StartVoters(t T) *Voters {
 
 // WithRelease returns the same voters with the quorate binary of a released version, such as "0.4.0". It skips the test
 // in a checkout without history.
-func (v *Voters) Released(t *testing.T, commit string) *Voters {
-	script := Start(t, nil, filepath.Join(Checkout(t), "scripts/released.sh"), commit)
+func (v *Voters) WithRelease(t *testing.T, version string) *Voters {
+	script := Start(t, nil, filepath.Join(RepoRoot(t), "scripts/released.sh"), version)
 	if script.Wait(t) == "exit status 3" {
 		t.Skip(script.Output())
 	}
-	lines := strings.Split(strings.TrimSpace(script.Succeeds(t)), "\n")
+	lines := strings.Split(strings.TrimSpace(script.WaitForSuccess(t)), "\n")
 	return &Voters{program: lines[len(lines)-1], sockets: v.sockets}
 }
 
@@ -57,7 +57,7 @@ func (v *Voters) command(t T, network *Network, arguments []string) []string {
 	for i, socket := range v.sockets {
 		config += fmt.Sprintf("  - {name: voter-%d, url: \"redis://%s\"}\n", i, network.Relay(t, socket))
 	}
-	file := filepath.Join(Folder(t), "quorate.yaml")
+	file := filepath.Join(TempDir(t), "quorate.yaml")
 	Check(t, os.WriteFile(file, []byte(config), 0o600))
 	return slices.Concat([]string{v.program}, arguments, []string{"--config", file})
 }
@@ -77,13 +77,13 @@ type Agent struct {
 	Socket   string
 	Address  string
 
-	variables, command []string
+	env, command []string
 }
 
 // StartAgent starts an agent, and waits until it listens.
-func (v *Voters) StartAgent(t T, identity string, variables ...string) *Agent {
+func (v *Voters) StartAgent(t T, identity string, env ...string) *Agent {
 	t.Helper()
-	a := &Agent{Identity: identity, Socket: filepath.Join(Folder(t), "agent.sock"), variables: variables}
+	a := &Agent{Identity: identity, Socket: filepath.Join(TempDir(t), "agent.sock"), env: env}
 	a.command = v.command(t, &a.Network, []string{"agent", "--identity", identity, "--socket", a.Socket, "--listen", "127.0.0.1:0"})
 	a.Restart(t)
 	return a
@@ -94,8 +94,8 @@ var listening = regexp.MustCompile(`listening.*?(127\.0\.0\.1:\d+)\D`)
 // Restart starts another process on the same socket.
 func (a *Agent) Restart(t T) {
 	t.Helper()
-	a.Process = Start(t, a.variables, a.command...)
-	a.Prints(t, "listening")
+	a.Process = Start(t, a.env, a.command...)
+	a.WaitForOutput(t, "listening")
 	Eventually(t, "the agent's address", func() bool { return listening.MatchString(a.Output()) })
 	a.Address = listening.FindStringSubmatch(a.Output())[1]
 }
@@ -113,7 +113,7 @@ func (a *Agent) Metric(t T, series string) string {
 }
 
 // WaitForCampaign waits until a client campaigns through this agent.
-func (a *Agent) AwaitsCampaign(t T) {
+func (a *Agent) WaitForCampaign(t T) {
 	t.Helper()
 	Eventually(t, "a campaign at "+a.Identity, func() bool { return a.Metric(t, `quorate_leases_waiting{kind="campaign"}`) == "1" })
 }

@@ -70,9 +70,9 @@ func Check(t T, err error) {
 }
 
 // Eventually waits for a condition.
-func Eventually(t T, what string, holds func() bool) {
+func Eventually(t T, what string, condition func() bool) {
 	t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(20 * time.Millisecond) {
+	for began := time.Now(); !condition(); time.Sleep(20 * time.Millisecond) {
 		if time.Since(began) > WaitTimeout {
 			t.Fatalf("timed out waiting for %s", what)
 		}
@@ -80,7 +80,7 @@ func Eventually(t T, what string, holds func() bool) {
 }
 
 // TempDir creates a temporary directory whose path is short enough for Unix sockets.
-func Folder(t T) string {
+func TempDir(t T) string {
 	folder, err := os.MkdirTemp("", "quorate-go-")
 	Check(t, err)
 	t.Cleanup(func() { os.RemoveAll(folder) })
@@ -88,7 +88,7 @@ func Folder(t T) string {
 }
 
 // RepoRoot returns the nearest directory with a Cargo.lock, from the working directory upwards.
-func Checkout(t T) string {
+func RepoRoot(t T) string {
 	folder, err := os.Getwd()
 	Check(t, err)
 	for ; folder != "/"; folder = filepath.Dir(folder) {
@@ -110,11 +110,11 @@ type Process struct {
 }
 
 // Start runs a command with additional environment variables. The command inherits no QUORATE_ variables.
-func Start(t T, variables []string, command ...string) *Process {
+func Start(t T, env []string, command ...string) *Process {
 	t.Helper()
 	p := &Process{command: exec.Command(command[0], command[1:]...), exited: make(chan struct{})}
 	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "QUORATE_") })
-	p.command.Env = append(inherited, variables...)
+	p.command.Env = append(inherited, env...)
 	p.command.Stdout, p.command.Stderr = &p.output, &p.output
 	p.command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	started := make(chan error)
@@ -159,8 +159,8 @@ func (p *Process) Wait(t T) string {
 	return p.command.ProcessState.String()
 }
 
-// Succeeds waits for the process, which must exit with 0, and returns its output.
-func (p *Process) Succeeds(t T) string {
+// WaitForSuccess waits for the process, which must exit with 0, and returns its output.
+func (p *Process) WaitForSuccess(t T) string {
 	t.Helper()
 	if end := p.Wait(t); end != "exit status 0" {
 		t.Fatalf("%v: %s", p.command.Args, end)
@@ -168,16 +168,16 @@ func (p *Process) Succeeds(t T) string {
 	return p.Output()
 }
 
-// Prints waits until the process has written the text.
-func (p *Process) Prints(t T, text string) {
+// WaitForOutput waits until the process has written the text.
+func (p *Process) WaitForOutput(t T, text string) {
 	t.Helper()
 	Eventually(t, fmt.Sprintf("%q from %v", text, p.command.Args), func() bool {
 		_, hasExited := p.Exited()
-		isThere := strings.Contains(p.Output(), text)
-		if hasExited && !isThere {
+		found := strings.Contains(p.Output(), text)
+		if hasExited && !found {
 			t.Fatalf("%v has exited without writing %q", p.command.Args, text)
 		}
-		return isThere
+		return found
 	})
 }
 

@@ -22,7 +22,7 @@ func (n *Network) Cut() { n.isCut.Store(true) }
 func (n *Network) Delay(delay time.Duration) { n.delay.Store(int64(delay)) }
 
 // Intercept calls allow for each chunk of a request or response. If allow returns false, the connection breaks.
-func (n *Network) Intercept(passes func(data string) bool) { n.check.Store(&passes) }
+func (n *Network) Intercept(allow func(data string) bool) { n.check.Store(&allow) }
 
 // Relay returns a loopback TCP address that forwards to the Unix socket.
 func (n *Network) Relay(t T, socket string) string {
@@ -31,38 +31,38 @@ func (n *Network) Relay(t T, socket string) string {
 	t.Cleanup(func() { listener.Close() })
 	go func() {
 		for {
-			near, err := listener.Accept()
+			client, err := listener.Accept()
 			if err != nil {
 				return
 			}
-			far, err := net.Dial("unix", socket)
+			server, err := net.Dial("unix", socket)
 			if err != nil {
-				near.Close()
+				client.Close()
 				continue
 			}
 			go func() {
-				n.pass(near, far, new(atomic.Int64))
+				n.forward(client, server, new(atomic.Int64))
 				// A response may still be on its way.
-				_ = far.(*net.UnixConn).CloseWrite()
+				_ = server.(*net.UnixConn).CloseWrite()
 			}()
 			go func() {
-				defer near.Close()
-				defer far.Close()
-				n.pass(far, near, &n.delay)
+				defer client.Close()
+				defer server.Close()
+				n.forward(server, client, &n.delay)
 			}()
 		}
 	}()
 	return listener.Addr().String()
 }
 
-func (n *Network) pass(from, to net.Conn, delay *atomic.Int64) {
+func (n *Network) forward(from, to net.Conn, delay *atomic.Int64) {
 	buffer := make([]byte, 16<<10)
 	for {
 		count, err := from.Read(buffer)
 		if err != nil {
 			return
 		}
-		if passes := n.check.Load(); passes != nil && !(*passes)(string(buffer[:count])) {
+		if allow := n.check.Load(); allow != nil && !(*allow)(string(buffer[:count])) {
 			return
 		}
 		time.Sleep(time.Duration(delay.Load()))
