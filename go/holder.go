@@ -9,12 +9,14 @@ import (
 	"strconv"
 )
 
-// Holder asks the voters who holds a lock or leads an election, and does not take it. Nil means nobody. With a [Limit]
-// it is the holder of the lowest slot that is held.
+// Holder returns the holder of a lock or the leader of an election, or nil if there is none. It queries the voters, and
+// does not acquire the name. With a [Limit], it returns the holder of the lowest held slot.
 //
-// A holder that has crashed counts until its lease has expired. Use the result to show it: only taking the name
-// excludes others. The error matches [ErrLocked] if another kind of Redis lock has the name, and
-// [errors.ErrUnsupported] if the agent is too old to tell.
+// A crashed holder is reported until its lease expires. Use the result for display only: mutual exclusion requires
+// acquiring the name.
+//
+// The error matches [ErrLocked] if another kind of Redis lock holds the name, and [errors.ErrUnsupported] if the agent
+// is too old for this query.
 func (c *Client) Holder(ctx context.Context, name string, options ...Option) (*Holder, error) {
 	holders, err := c.Holders(ctx, name, options...)
 	for _, holder := range holders {
@@ -25,7 +27,8 @@ func (c *Client) Holder(ctx context.Context, name string, options ...Option) (*H
 	return nil, err
 }
 
-// Holders is the [Client.Holder] of each slot of a lock with a [Limit].
+// Holders returns the holder of each slot of a lock with a [Limit], indexed by slot. Free slots are nil. See
+// [Client.Holder] for caveats and errors.
 func (c *Client) Holders(ctx context.Context, name string, options ...Option) ([]*Holder, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
@@ -40,9 +43,9 @@ func (c *Client) Holders(ctx context.Context, name string, options ...Option) ([
 	err := c.call(ctx, http.MethodGet, "/holder?"+query.Encode(), nil, &reply)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return nil, fmt.Errorf("quorate: asking who holds %q: %w", name, ctx.Err())
-	case status(err) == http.StatusNotFound, err == nil && len(reply.Holders) == 0:
-		return nil, fmt.Errorf("quorate: this is not a `quorate agent` that has GET /holder: upgrade the agent: %w", errors.ErrUnsupported)
+		return nil, fmt.Errorf("quorate: querying the holder of %q: %w", name, ctx.Err())
+	case httpStatus(err) == http.StatusNotFound, err == nil && len(reply.Holders) == 0:
+		return nil, fmt.Errorf("quorate: the server does not support GET /holder: check that it is a `quorate agent`, and upgrade it: %w", errors.ErrUnsupported)
 	case err != nil:
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-"""Work is told to stop by a timer of its own thread, while the thread that renews its lease gets no CPU time."""
+"""A timer in the work's own thread stops the work, even if the renewal thread gets no CPU time."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import pytest
 from conftest import Program, Servers
-from test_servers import BEGINNINGS
+from test_servers import PRELUDES
 
 SETUP = """
 import asyncio, logging, quorate, sys
@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 logging.disable()
 voters, name = quorate.Voters(sys.argv[1]), sys.argv[2]
 lock = voters.lock(name, ttl=3)
-# The hooks for a fork suspend the thread that renews, and no other.
+# The fork hooks suspend only the renewal thread.
 starve, resume = quorate._native.before_fork, quorate._native.after_fork
 """
 
@@ -41,19 +41,23 @@ WAITERS = {
     "main thread": SETUP + WAIT.format("lease.wait()"),
     "other thread": SETUP + WAIT.format("ThreadPoolExecutor().submit(lease.wait, 600).result()"),
     "asyncio": SETUP + AWAIT,
-    **{kind: BEGINNINGS[kind] + SETUP + WAIT.format("join(spawn(lease.wait))") for kind in ("gevent", "eventlet")},
+    **{kind: PRELUDES[kind] + SETUP + WAIT.format("join(spawn(lease.wait))") for kind in ("gevent", "eventlet")},
 }
 
 
 @pytest.mark.parametrize("kind", WAITERS)
-def test_wait_returns(kind: str, run: Callable[..., Program], one: Servers) -> None:
-    program = run(WAITERS[kind], one[0].url, f"starved {kind}", env={**os.environ, "PYTHONWARNINGS": "ignore"})
-    assert program.ended() == (0, "lapsed False\n")
+def test_wait_returns_while_renewal_thread_is_starved(
+    kind: str, run_python: Callable[..., Program], one_server: Servers
+) -> None:
+    program = run_python(
+        WAITERS[kind], one_server[0].url, f"starved {kind}", env={**os.environ, "PYTHONWARNINGS": "ignore"}
+    )
+    assert program.wait_for_exit() == (0, "lapsed False\n")
 
 
 BLOCK = """
 async def work(lease):
-    # Until a renewal has moved the deadline, if the TTL is short.
+    # With a short TTL, wait until a renewal has extended the deadline.
     await asyncio.sleep({renewing})
     starve()
     # The event loop may have scheduled one step before the deadline.
@@ -87,6 +91,8 @@ BLOCKS = {
 
 
 @pytest.mark.parametrize("kind", BLOCKS)
-def test_a_task_is_cancelled_once(kind: str, run: Callable[..., Program], one: Servers) -> None:
-    program = run(SETUP + BLOCKS[kind], one[0].url, f"starved {kind}")
-    assert program.ended() == (0, "False\ncleaned up\ncancelled\n")
+def test_task_is_cancelled_once_while_renewal_thread_is_starved(
+    kind: str, run_python: Callable[..., Program], one_server: Servers
+) -> None:
+    program = run_python(SETUP + BLOCKS[kind], one_server[0].url, f"starved {kind}")
+    assert program.wait_for_exit() == (0, "False\ncleaned up\ncancelled\n")

@@ -21,17 +21,17 @@ var (
 	rounds  = flag.Int("rounds", 10, "trials of each fault")
 )
 
-// TestBench has the faults of the tests, with Quorate and with a stock Lease, both with their default timing.
+// TestBench measures the gap after each fault, with Quorate and with a Kubernetes Lease, both with default timing.
 func TestBench(t *testing.T) {
 	var mutex sync.Mutex
 	gaps := map[string][]time.Duration{}
 	try := func(t *testing.T, fault fault, electBy string) {
 		t.Run(fault.name+" "+electBy, func(test *testing.T) {
 			t := newTrial(test)
-			leader, standby := t.pair(electBy, electBy)
-			// At any point between two renewals, and between two polls of the standby.
+			leader, standby := t.startPair(electBy, electBy)
+			// Inject the fault at a random point between renewals, and between the standby's polls.
 			time.Sleep(time.Second + rand.N(4*time.Second))
-			fault.cause(t, leader, standby)
+			fault.inject(t, leader, standby)
 			gap := t.gap(leader, standby)
 			if gap <= 0 && electBy == "quorate" {
 				t.Errorf("both have worked for %v", -gap)
@@ -66,7 +66,7 @@ func TestBench(t *testing.T) {
 func eachCase(do func(fault fault, electBy string)) {
 	for _, fault := range faults {
 		do(fault, "quorate")
-		if fault.isCommon {
+		if fault.appliesToKubeLease {
 			do(fault, "lease")
 		}
 	}

@@ -22,11 +22,12 @@ type Voters struct {
 	sockets []string
 }
 
-// StartVoters starts $QUORATE_TEST_REDIS_70 or redis-server, for $QUORATE or the checkout's target/debug/quorate.
+// StartVoters starts three servers from $QUORATE_TEST_REDIS_70 or redis-server. Their agents run $QUORATE, or else the
+// checkout's target/debug/quorate.
 func StartVoters(t T) *Voters {
-	v := &Voters{program: cmp.Or(os.Getenv("QUORATE"), filepath.Join(Checkout(t), "target/debug/quorate"))}
+	v := &Voters{program: cmp.Or(os.Getenv("QUORATE"), filepath.Join(RepoRoot(t), "target/debug/quorate"))}
 	for range 3 {
-		folder := Folder(t)
+		folder := TempDir(t)
 		socket := filepath.Join(folder, "redis.sock")
 		Start(t, nil, cmp.Or(os.Getenv("QUORATE_TEST_REDIS_70"), "redis-server"),
 			"--port", "0", "--unixsocket", socket, "--dir", folder, "--save", "", "--repl-backlog-ttl", "0")
@@ -39,28 +40,29 @@ func StartVoters(t T) *Voters {
 	return v
 }
 
-// Released returns the same voters for the program of an earlier commit. It skips the test in a checkout without history.
-func (v *Voters) Released(t *testing.T, commit string) *Voters {
-	script := Start(t, nil, filepath.Join(Checkout(t), "scripts/released.sh"), commit)
+// WithRelease returns the same voters with the quorate binary of a released version, such as "0.4.0". It skips the test
+// in a checkout without history.
+func (v *Voters) WithRelease(t *testing.T, version string) *Voters {
+	script := Start(t, nil, filepath.Join(RepoRoot(t), "scripts/released.sh"), version)
 	if script.Wait(t) == "exit status 3" {
 		t.Skip(script.Output())
 	}
-	lines := strings.Split(strings.TrimSpace(script.Succeeds(t)), "\n")
+	lines := strings.Split(strings.TrimSpace(script.WaitForSuccess(t)), "\n")
 	return &Voters{program: lines[len(lines)-1], sockets: v.sockets}
 }
 
-// command is one of quorate that reaches the voters through this network, and reads no file of this machine.
+// command returns a quorate command line with its own configuration file, which reaches the voters through network.
 func (v *Voters) command(t T, network *Network, arguments []string) []string {
 	config := "voters:\n"
 	for i, socket := range v.sockets {
 		config += fmt.Sprintf("  - {name: voter-%d, url: \"redis://%s\"}\n", i, network.Relay(t, socket))
 	}
-	file := filepath.Join(Folder(t), "quorate.yaml")
+	file := filepath.Join(TempDir(t), "quorate.yaml")
 	Check(t, os.WriteFile(file, []byte(config), 0o600))
 	return slices.Concat([]string{v.program}, arguments, []string{"--config", file})
 }
 
-// Quorate starts a command such as pause.
+// Quorate starts a quorate subcommand, such as pause.
 func (v *Voters) Quorate(t T, arguments ...string) *Process {
 	t.Helper()
 	return Start(t, nil, v.command(t, new(Network), arguments)...)
@@ -69,19 +71,19 @@ func (v *Voters) Quorate(t T, arguments ...string) *Process {
 // Agent is a `quorate agent`.
 type Agent struct {
 	*Process
-	// Its way to the voters.
+	// Network connects the agent to the voters.
 	Network  Network
 	Identity string
 	Socket   string
 	Address  string
 
-	variables, command []string
+	env, command []string
 }
 
-// StartAgent returns when the agent listens.
-func (v *Voters) StartAgent(t T, identity string, variables ...string) *Agent {
+// StartAgent starts an agent, and waits until it listens.
+func (v *Voters) StartAgent(t T, identity string, env ...string) *Agent {
 	t.Helper()
-	a := &Agent{Identity: identity, Socket: filepath.Join(Folder(t), "agent.sock"), variables: variables}
+	a := &Agent{Identity: identity, Socket: filepath.Join(TempDir(t), "agent.sock"), env: env}
 	a.command = v.command(t, &a.Network, []string{"agent", "--identity", identity, "--socket", a.Socket, "--listen", "127.0.0.1:0"})
 	a.Restart(t)
 	return a
@@ -92,13 +94,13 @@ var listening = regexp.MustCompile(`listening.*?(127\.0\.0\.1:\d+)\D`)
 // Restart starts another process on the same socket.
 func (a *Agent) Restart(t T) {
 	t.Helper()
-	a.Process = Start(t, a.variables, a.command...)
-	a.Prints(t, "listening")
+	a.Process = Start(t, a.env, a.command...)
+	a.WaitForOutput(t, "listening")
 	Eventually(t, "the agent's address", func() bool { return listening.MatchString(a.Output()) })
 	a.Address = listening.FindStringSubmatch(a.Output())[1]
 }
 
-// Metric is the value of a series, or empty.
+// Metric returns the value of a series, or "" if the series is missing.
 func (a *Agent) Metric(t T, series string) string {
 	response, err := http.Get("http://" + a.Address + "/metrics")
 	Check(t, err)
@@ -110,8 +112,8 @@ func (a *Agent) Metric(t T, series string) string {
 	return value
 }
 
-// AwaitsCampaign returns when a client campaigns at this agent.
-func (a *Agent) AwaitsCampaign(t T) {
+// WaitForCampaign waits until a client campaigns through this agent.
+func (a *Agent) WaitForCampaign(t T) {
 	t.Helper()
 	Eventually(t, "a campaign at "+a.Identity, func() bool { return a.Metric(t, `quorate_leases_waiting{kind="campaign"}`) == "1" })
 }

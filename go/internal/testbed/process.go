@@ -19,10 +19,10 @@ import (
 	"time"
 )
 
-// WaitTimeout is how long anything may take that has to happen. No test needs a quiet machine.
+// WaitTimeout limits every wait for an expected event. It is long, so that tests pass on a busy machine.
 const WaitTimeout = 2 * time.Minute
 
-// T is the part of testing.T that TestMain can offer too.
+// T is the subset of testing.T that is also available in TestMain.
 type T interface {
 	Helper()
 	Cleanup(func())
@@ -31,7 +31,7 @@ type T interface {
 	Logf(format string, args ...any)
 }
 
-// Main is for TestMain: it runs the tests with what setup has started, and exits.
+// Main calls setup, runs the tests, cleans up and exits. Call it from TestMain.
 func Main(tests interface{ Run() int }, setup func(T)) {
 	t := new(mainT)
 	setup(t)
@@ -70,25 +70,25 @@ func Check(t T, err error) {
 }
 
 // Eventually waits for a condition.
-func Eventually(t T, what string, holds func() bool) {
+func Eventually(t T, what string, condition func() bool) {
 	t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(20 * time.Millisecond) {
+	for began := time.Now(); !condition(); time.Sleep(20 * time.Millisecond) {
 		if time.Since(began) > WaitTimeout {
-			t.Fatalf("waited in vain for %s", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }
 
-// Folder is a temporary one, with a path that is short enough for sockets.
-func Folder(t T) string {
+// TempDir creates a temporary directory whose path is short enough for Unix sockets.
+func TempDir(t T) string {
 	folder, err := os.MkdirTemp("", "quorate-go-")
 	Check(t, err)
 	t.Cleanup(func() { os.RemoveAll(folder) })
 	return folder
 }
 
-// Checkout is the top folder of the repository: the first above the working directory with a Cargo.lock.
-func Checkout(t T) string {
+// RepoRoot returns the nearest directory with a Cargo.lock, from the working directory upwards.
+func RepoRoot(t T) string {
 	folder, err := os.Getwd()
 	Check(t, err)
 	for ; folder != "/"; folder = filepath.Dir(folder) {
@@ -100,26 +100,26 @@ func Checkout(t T) string {
 	return ""
 }
 
-// Process is a program that ends with its test, or with the test program.
+// Process is a child process that is killed when its test ends or the test binary exits.
 type Process struct {
 	command *exec.Cmd
 	output  output
 	exited  chan struct{}
-	// Valid once it has exited.
+	// Valid once exited is closed.
 	exitedAt time.Time
 }
 
-// Start runs a command with these variables, and without those of Quorate that the test's environment may have.
-func Start(t T, variables []string, command ...string) *Process {
+// Start runs a command with additional environment variables. The command inherits no QUORATE_ variables.
+func Start(t T, env []string, command ...string) *Process {
 	t.Helper()
 	p := &Process{command: exec.Command(command[0], command[1:]...), exited: make(chan struct{})}
 	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "QUORATE_") })
-	p.command.Env = append(inherited, variables...)
+	p.command.Env = append(inherited, env...)
 	p.command.Stdout, p.command.Stderr = &p.output, &p.output
 	p.command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	started := make(chan error)
 	go func() {
-		// Pdeathsig comes when the thread ends that has started the process.
+		// Pdeathsig is sent when the thread that started the process exits.
 		runtime.LockOSThread()
 		defer close(p.exited)
 		started <- p.command.Start()
@@ -139,10 +139,10 @@ func Start(t T, variables []string, command ...string) *Process {
 	return p
 }
 
-// Signal does nothing if the process has exited.
+// Signal sends a signal, unless the process has exited.
 func (p *Process) Signal(signal syscall.Signal) { _ = p.command.Process.Signal(signal) }
 
-// Exited says whether and when the process has exited.
+// Exited reports when and whether the process exited.
 func (p *Process) Exited() (time.Time, bool) {
 	select {
 	case <-p.exited:
@@ -152,15 +152,15 @@ func (p *Process) Exited() (time.Time, bool) {
 	}
 }
 
-// Wait returns how the process has ended, such as "exit status 0" or "signal: killed".
+// Wait waits for the process to exit, and returns its status, such as "exit status 0" or "signal: killed".
 func (p *Process) Wait(t T) string {
 	t.Helper()
 	Eventually(t, fmt.Sprint("the end of ", p.command.Args), func() bool { _, ok := p.Exited(); return ok })
 	return p.command.ProcessState.String()
 }
 
-// Succeeds waits for the process, which must exit with 0, and returns its output.
-func (p *Process) Succeeds(t T) string {
+// WaitForSuccess waits for the process, which must exit with 0, and returns its output.
+func (p *Process) WaitForSuccess(t T) string {
 	t.Helper()
 	if end := p.Wait(t); end != "exit status 0" {
 		t.Fatalf("%v: %s", p.command.Args, end)
@@ -168,20 +168,20 @@ func (p *Process) Succeeds(t T) string {
 	return p.Output()
 }
 
-// Prints waits until the process has written the text.
-func (p *Process) Prints(t T, text string) {
+// WaitForOutput waits until the process has written the text.
+func (p *Process) WaitForOutput(t T, text string) {
 	t.Helper()
 	Eventually(t, fmt.Sprintf("%q from %v", text, p.command.Args), func() bool {
 		_, hasExited := p.Exited()
-		isThere := strings.Contains(p.Output(), text)
-		if hasExited && !isThere {
+		found := strings.Contains(p.Output(), text)
+		if hasExited && !found {
 			t.Fatalf("%v has exited without writing %q", p.command.Args, text)
 		}
-		return isThere
+		return found
 	})
 }
 
-// Output is what the process has written so far, to both streams.
+// Output returns the combined stdout and stderr so far.
 func (p *Process) Output() string {
 	p.output.Lock()
 	defer p.output.Unlock()

@@ -1,13 +1,15 @@
-"""Finds out which block of a shared lock ends, because Python does not tell `__exit__`.
+"""Matches each `__exit__` of a shared lock object to its `__enter__`, which Python does not do.
 
-The thread or task does not show it: generators take turns in a thread, and move between those of a pool. But a `with`
-statement enters and leaves in the same frame, and an `ExitStack` with the same callbacks. That is the block's owner.
-Only its address is kept: a frame would keep a generator, and with it its lock.
+The thread or task does not identify a block: generators interleave in one thread, and move between
+the threads of a pool. But a `with` statement enters and exits in the same frame, and an `ExitStack`
+with the same callback list. That frame or list is the block's owner. Only its address is stored,
+because a reference to a frame would keep a generator and its lock alive.
 
-If a program calls `__enter__` and `__exit__` itself, the block is the only one of its generator or coroutine, or else
-of its thread. If there is none or several, no lease is released until all blocks that may be meant have ended.
+A manual call of `__exit__` is matched to the only block of its generator or coroutine, or else of
+its thread. If the match is ambiguous, no lease is released until all possible blocks have ended.
 
-No lock of Python's guards the lists: the child of a fork could find it locked. To remove a block is to claim it.
+No mutex guards the lists, because a forked child could inherit it locked. A thread claims a block
+by removing it from its list.
 """
 
 from __future__ import annotations
@@ -22,91 +24,91 @@ from typing import Any, NamedTuple
 from ._frames import Resumable, resumables_of
 from .errors import NotHeldError
 
-EXIT_STACKS = frozenset({"enter_context", "enter_async_context"})
+EXIT_STACK_METHODS = frozenset({"enter_context", "enter_async_context"})
 #: Methods that enter or leave a block for their caller.
-_ENTERING = frozenset({"__enter__", "__aenter__"})
-_LEAVING = frozenset({"__exit__", "__aexit__"})
-#: The instructions that begin a `with` statement in some version of Python, and those from there to its `__enter__`.
-_WITH = frozenset({"SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL"})
+_ENTER_METHODS = frozenset({"__enter__", "__aenter__"})
+_EXIT_METHODS = frozenset({"__exit__", "__aexit__"})
+#: The opcodes that start a `with` statement in any Python version, and those that lead up to its `__enter__` call.
+_WITH_OPCODES = frozenset({"SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL"})
 _OPERANDS = frozenset({"LOAD_CONST", "LOAD_COMMON_CONSTANT", "PUSH_NULL"})
-_CALLING = _OPERANDS | {"CALL", "GET_AWAITABLE", "SEND", "YIELD_FROM", "YIELD_VALUE", "RESUME"}
+_CALL_OPCODES = _OPERANDS | {"CALL", "GET_AWAITABLE", "SEND", "YIELD_FROM", "YIELD_VALUE", "RESUME"}
 
 
 class Owner(NamedTuple):
     """A `with` statement's frame, or an `ExitStack`."""
 
     address: int
-    #: False if it has entered another context manager, which has entered the lock.
+    #: False if the owner entered the lock through another context manager.
     is_direct: bool
 
 
 class Block(NamedTuple):
-    """A block that has not ended. The native module reads the first two fields."""
+    """An open `with` block. The native module reads the first two fields."""
 
     owner: Owner | None
     lease: Any
-    #: The generator or coroutine that has entered it, or else the thread and greenlet.
+    #: The generator or coroutine that entered the block, or else the thread and greenlet.
     runner: Resumable | tuple[int, int]
-    #: The call that has entered it.
-    call: tuple[CodeType, int] | None
+    #: The call site that entered the block.
+    call_site: tuple[CodeType, int] | None
 
-    def may_end_by_hand(self) -> bool:
-        return (self.owner is None or not self.owner.is_direct) and self.lease._native.is_ours()
+    def may_exit_manually(self) -> bool:
+        return (self.owner is None or not self.owner.is_direct) and self.lease._native.is_in_owner_process()
 
 
 def new_block(lease: object, caller: FrameType | None) -> Block:
-    """`caller` has called `__enter__`."""
-    return Block(_entering_owner(caller), lease, _runner(caller), _call(caller))
+    """Create the record of a block. `caller` is the frame that called `__enter__`."""
+    return Block(_entering_owner(caller), lease, _runner(caller), _call_site(caller))
 
 
 class Blocks(list[Block]):
-    """The blocks of one lock that have not ended, oldest first."""
+    """The open blocks of one lock, oldest first."""
 
     def __init__(self) -> None:
-        # Stand-ins for blocks that have ended, when it was not known which. Their own work may still run.
+        # Blocks that were removed by an ambiguous `__exit__`. Their work may still be running.
         self._deferred: list[Block] = []
 
     def leave(self, caller: FrameType | None, error: BaseException | None) -> Any:
-        """Removes the block for which `caller` has called `__exit__`. Returns its lease, unless that has to stay."""
+        """Remove the block that `caller` exits. Return its lease, or `None` if the release must be deferred."""
         while True:
-            block, is_known = self._find(caller)
+            block, is_certain = self._find(caller)
             if _claim(self, block):
                 break
-        if not is_known:
+        if not is_certain:
             self._deferred.append(block)
         ended = list(self._deferred)
-        if ended and not any(other.may_end_by_hand() for other in list(self)):
+        if ended and not any(other.may_exit_manually() for other in list(self)):
             for other in ended:
                 if not _claim(self._deferred, other):
                     continue
                 if other is block:
-                    is_known = True
+                    is_certain = True
                 else:
                     other.lease._leave_soon(error)
-        return block.lease if is_known else None
+        return block.lease if is_certain else None
 
     def _find(self, caller: FrameType | None) -> tuple[Block, bool]:
-        """The block that ends and true, or one of those that may be meant and false."""
+        """Return the block that `caller` most likely exits, and whether the match is certain."""
         blocks = self[::-1]
         for owner in _leaving_owners(caller):
             for block in blocks:
                 if block.owner == owner:
                     return block, True
-        by_hand = [block for block in blocks if block.may_end_by_hand()]
-        runner, call = _runner(caller), _call(caller)
-        # One call that both enters and leaves is that of a pool, whose threads serve anybody.
-        own = [block for block in by_hand or blocks if block.runner == runner and block.call != call]
+        manual = [block for block in blocks if block.may_exit_manually()]
+        runner, call_site = _runner(caller), _call_site(caller)
+        # A call site that both enters and exits belongs to a thread pool, so its thread identifies no block.
+        own = [block for block in manual or blocks if block.runner == runner and block.call_site != call_site]
         if len(own) == 1 and not self._deferred:
             return own[0], True
-        if by_hand:
-            return by_hand[0], False
+        if manual:
+            return manual[0], False
         if len(blocks) == 1:
             return blocks[0], True
         raise NotHeldError
 
 
 def _claim(blocks: list[Block], block: Block) -> bool:
-    """False if another thread was first."""
+    """Remove `block` from `blocks`. Return False if another thread removed it first."""
     try:
         blocks.remove(block)
     except ValueError:
@@ -125,10 +127,10 @@ def _entering_owner(caller: FrameType | None) -> Owner | None:
     while frame is not None:
         if _is_with_statement(frame.f_code, frame.f_lasti):
             return Owner(id(frame), frame is caller)
-        if frame.f_code.co_name in EXIT_STACKS and (stack := exit_stack_of(frame)) is not None:
-            # `pop_all` hands the callbacks on to another stack.
+        if frame.f_code.co_name in EXIT_STACK_METHODS and (stack := exit_stack_of(frame)) is not None:
+            # `pop_all` moves the callback list to another stack.
             return Owner(id(stack._exit_callbacks), frame is caller)
-        frame = frame.f_back if frame.f_code.co_name in _ENTERING else None
+        frame = frame.f_back if frame.f_code.co_name in _ENTER_METHODS else None
     return None
 
 
@@ -136,7 +138,7 @@ def _leaving_owners(caller: FrameType | None) -> list[Owner]:
     owners: list[Owner] = []
     frame = caller
     while frame is not None:
-        is_leaving = frame.f_code.co_name in _LEAVING
+        is_leaving = frame.f_code.co_name in _EXIT_METHODS
         if is_leaving and (stack := exit_stack_of(frame)) is not None:
             return [*owners, Owner(id(stack._exit_callbacks), frame is caller)]
         owners.append(Owner(id(frame), frame is caller))
@@ -145,29 +147,30 @@ def _leaving_owners(caller: FrameType | None) -> list[Owner]:
 
 
 @functools.lru_cache(maxsize=1024)
-def _is_with_statement(code: CodeType, running: int) -> bool:
-    """Whether the instruction at this offset enters a block. Any other frame may end before its block does."""
+def _is_with_statement(code: CodeType, offset: int) -> bool:
+    """Return whether this offset is the start of a `with` statement. Only then does the frame outlive the block."""
     is_entering = False
     for instruction in dis.get_instructions(code):
         # Before Python 3.11 the offset of an instruction is that of its prefix.
         if instruction.opname == "EXTENDED_ARG":
-            running += 2 * (instruction.offset == running)
-        elif instruction.offset <= running:
-            is_entering = instruction.opname in _WITH or (is_entering and instruction.opname in _CALLING)
+            offset += 2 * (instruction.offset == offset)
+        elif instruction.offset <= offset:
+            is_entering = instruction.opname in _WITH_OPCODES or (is_entering and instruction.opname in _CALL_OPCODES)
         else:
             break
     return is_entering
 
 
-def _call(caller: FrameType | None) -> tuple[CodeType, int] | None:
-    """By its line, because the offset of a call varies as Python specializes it."""
+def _call_site(caller: FrameType | None) -> tuple[CodeType, int] | None:
+    """Identify a call site by its line, because its offset varies as Python specializes the bytecode."""
     return None if caller is None else (caller.f_code, caller.f_lineno)
 
 
 def _runner(caller: FrameType | None) -> Resumable | tuple[int, int]:
     if resumables := resumables_of(caller):
         return resumables[-1]
-    # Another thread may be importing the module. A thread has its first greenlet without it, too.
+    # Another thread may still be importing greenlet. A thread's main greenlet counts as no greenlet, so that the import
+    # does not change the result.
     current = getattr(sys.modules.get("greenlet"), "getcurrent", None)
     greenlet = None if current is None or current().parent is None else current()
     return threading.get_native_id(), id(greenlet)

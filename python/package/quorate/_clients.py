@@ -1,8 +1,9 @@
-"""Makes a voter's URL of what a program has for Redis: a client or a pool of redis-py or valkey-py, a cache of Django.
+"""Converts redis-py and valkey-py clients and pools, and Django caches, to voter URLs.
 
-A client of Sentinel or of Redis Cluster is one voter. Only settings are read: nothing is connected, and no client is
-kept. The options go into the URL, whose parser uses or refuses them (crates/library/redis/src/url/query.rs). No
-message shows a value, because it may be a password.
+A Sentinel or Redis Cluster client is one voter. Only settings are read: no connection is opened,
+and no client is kept. Options go into the URL, whose parser accepts or rejects them
+(crates/library/redis/src/url/query.rs). Error messages never include a value, because it may be a
+password.
 """
 
 from __future__ import annotations
@@ -16,11 +17,11 @@ from importlib import import_module
 from typing import Any
 from urllib.parse import quote
 
-from ._waiting import texts
+from ._waiting import require_strings
 from .errors import SettingError
 
-#: What a single server is called. The list of names is stored there, and all programs must give the same one.
-_ONLY = "a"
+#: The voter name of a single server. The servers store the list of names, so all programs must use the same name.
+_SINGLE_VOTER_NAME = "a"
 #: The arguments of `redis.Redis` from version 2 to 8, except for those that begin with `ssl_`; and `path` of its pools.
 _ARGUMENTS = frozenset(
     """
@@ -31,39 +32,41 @@ _ARGUMENTS = frozenset(
     socket_keepalive socket_keepalive_options socket_read_size socket_timeout ssl unix_socket_path username
     """.split()  # noqa: SIM905
 )
-#: With those that begin with `ssl_`, the options that decide whom a client trusts and how it logs in.
-_LOGINS = ("credential_provider", "redis_connect_func", "valkey_connect_func")
-#: Where Django splits a LOCATION.
-_NEXT_URL = re.compile(r"[,;]\s*(rediss?|valkeys?|unix)([+-]\w+)?://")
-_BY_NAME = 'a dictionary such as {"a": "redis://redis-a:6379", "b": …, "c": …}'
-_PRIMARY = "If these are a primary and its replicas, as in Django's LOCATION, give only the first one"
-_ANNOUNCED = "Quorate connects to the addresses that the servers announce, so let them announce reachable ones"
-#: Clients that have no one server, by a part of the name of a class: what they are for, and the remedy.
-_WITHOUT_SERVER = {
+#: The authentication options that are copied to the URL, in addition to the `ssl_` options.
+_AUTH_OPTIONS = ("credential_provider", "redis_connect_func", "valkey_connect_func")
+#: Matches the separator between two URLs in Django's LOCATION.
+_URL_SEPARATOR = re.compile(r"[,;]\s*(rediss?|valkeys?|unix)([+-]\w+)?://")
+_DICT_EXAMPLE = 'a dictionary such as {"a": "redis://redis-a:6379", "b": …, "c": …}'
+_REPLICA_HINT = "If these are a primary and its replicas, as in Django's LOCATION, give only the first one"
+_ANNOUNCE_HINT = "Quorate connects to the addresses that the servers announce, so let them announce reachable ones"
+#: Clients without a single real server. Maps part of a class name to a description and a remedy.
+_UNSUPPORTED_CLIENTS = {
     "ShardClient": ("a sharded cache", "give the URL of one of its servers"),
     "Fake": ("fakeredis", "give the URL of a real server, or use quorate.testing.Voters in tests"),
 }
 
 
 def urls_by_name(servers: object) -> dict[str, str]:
-    """Of one server, or of several by name."""
+    """Return each voter's URL by name, given one server or a mapping of names to servers."""
     if isinstance(servers, (list, tuple)) and len(servers) == 1:
         servers = servers[0]
     if isinstance(servers, (list, tuple, set, frozenset)):
-        remedy = f'give "redis://localhost:6379", or {_BY_NAME}. {_PRIMARY}'
-        raise SettingError(f"the servers must be one, or several by name, not {type(servers).__name__}: {remedy}")
+        remedy = f'give "redis://localhost:6379", or {_DICT_EXAMPLE}. {_REPLICA_HINT}'
+        raise SettingError(
+            f"expected one server or a dictionary of named servers, not {type(servers).__name__}: {remedy}"
+        )
     if not isinstance(servers, Mapping) or _is_one_server(servers):
-        return {_ONLY: url_of(servers)}
+        return {_SINGLE_VOTER_NAME: url_of(servers)}
     if isinstance(default := servers.get("default"), Mapping) and "BACKEND" in default:
-        # Else each cache would be a voter, and the servers would store that list.
-        raise SettingError('these are all of the CACHES of Django: give one of them, such as CACHES["default"]')
+        # Otherwise each cache would become a voter, and the servers would store that list.
+        raise SettingError('got the whole CACHES setting: pass one entry, such as CACHES["default"]')
     for name in servers:
-        texts(name=name)
+        require_strings(name=name)
     return {name: url_of(server) for name, server in servers.items()}
 
 
 def former_urls_by_name(servers: object) -> dict[str, str]:
-    """The same for `former_voters`, which may be empty, as from an environment variable that is not set."""
+    """Like `urls_by_name`, but accept an empty value, such as that of an unset environment variable."""
     if servers is None or (isinstance(servers, (str, list, tuple, Mapping)) and not servers):
         return {}
     try:
@@ -73,17 +76,17 @@ def former_urls_by_name(servers: object) -> dict[str, str]:
 
 
 def _is_one_server(settings: Mapping[Any, object]) -> bool:
-    """An entry of `CACHES`, or the arguments of redis-py. A voter may be called "host", but then it has a URL."""
+    """Return whether the mapping is a `CACHES` entry or redis-py arguments. A voter named "host" has a URL."""
     host = settings.get("host")
     return "BACKEND" in settings or (isinstance(host, str) and "://" not in host)
 
 
 def url_of(server: object) -> str:
-    """Of a URL, a client, a pool, a dictionary of redis-py's arguments, a cache of Django, or an entry of `CACHES`."""
+    """Return the URL for a URL, client, pool, dict of redis-py arguments, Django cache or `CACHES` entry."""
     if isinstance(server, str):
-        texts(url=server)
-        if _NEXT_URL.search(server):
-            raise SettingError(f"a URL lists several servers: give voters as {_BY_NAME}. {_PRIMARY}")
+        require_strings(url=server)
+        if _URL_SEPARATOR.search(server):
+            raise SettingError(f"a URL lists several servers: give voters as {_DICT_EXAMPLE}. {_REPLICA_HINT}")
         return server
     if not isinstance(server, Mapping):
         return _url_of_client(server)
@@ -92,7 +95,7 @@ def url_of(server: object) -> str:
     unknown = [key for key in server if key not in _ARGUMENTS and not str(key).startswith("ssl_")]
     if unknown:
         names = ", ".join(repr(key) if str(key).isidentifier() else "'…'" for key in unknown)
-        remedy = 'correct the dictionary, such as {"host": "redis-a", "port": 6379}, or give a URL in its place'
+        remedy = 'correct the dictionary, such as {"host": "redis-a", "port": 6379}, or give a URL instead'
         raise SettingError(f"redis-py has no argument {names}: {remedy}")
     # As in redis-py: a pool overrides the other arguments.
     if server.get("connection_pool") is not None:
@@ -101,7 +104,7 @@ def url_of(server: object) -> str:
 
 
 def _cache(entry: Mapping[str, Any]) -> object:
-    """What Django makes of an entry of `CACHES`. Each backend has rules of its own for `LOCATION` and `OPTIONS`."""
+    """Instantiate the backend of a `CACHES` entry, because each backend parses `LOCATION` and `OPTIONS` differently."""
     module, _, name = str(entry["BACKEND"]).rpartition(".")
     try:
         backend = getattr(import_module(module), name)
@@ -114,15 +117,15 @@ def _class_names(*things: object) -> list[str]:
     return [kind.__name__ for thing in things for kind in (thing if isinstance(thing, type) else type(thing)).__mro__]
 
 
-def _refuse_without_server(*things: object) -> None:
-    for part, (what, remedy) in _WITHOUT_SERVER.items():
+def _reject_unsupported(*things: object) -> None:
+    for part, (what, remedy) in _UNSUPPORTED_CLIENTS.items():
         if any(part in name for name in _class_names(*things)):
-            raise SettingError(f"a client of {what} cannot be taken over: {remedy}")
+            raise SettingError(f"a client of {what} is not supported: {remedy}")
 
 
 def _pool(server: Any) -> Any:
-    """The pool of a client, or the one that a cache writes to, which is that of its primary. Else the object itself."""
-    _refuse_without_server(server)
+    """Return the pool of a client or of a cache's primary. Return any other object unchanged."""
+    _reject_unsupported(server)
     if hasattr(server, "nodes_manager"):
         return server
     if hasattr(server, "connection_pool"):
@@ -131,12 +134,12 @@ def _pool(server: Any) -> Any:
         # django-redis has a `client`, Django's own backend a `_cache`.
         for inner in (getattr(server, "client", None), getattr(server, "_cache", None), server):
             if inner is not None and hasattr(inner, "get_client"):
-                _refuse_without_server(inner)
+                _reject_unsupported(inner)
                 return _pool(inner.get_client(write=True))
     except SettingError:
         raise
     except ValueError:
-        # Its text may have a piece of the password.
+        # The original message may contain part of the password.
         remedy = "write redis://host:port/0, and percent-encode a password"
         raise SettingError(f"redis-py cannot read the LOCATION or the OPTIONS of the cache: {remedy}") from None
     return server
@@ -154,67 +157,67 @@ def _url_of_client(server: object) -> str:
 
 
 def _settings_of_server(pool: Any) -> dict[str, Any]:
-    """The arguments of redis-py. Refuses all for which its default, localhost:6379, may not be what is meant."""
+    """Return a pool's redis-py arguments. Reject pools for which the default, localhost:6379, may be wrong."""
     if not (isinstance(getattr(pool, "connection_kwargs", None), Mapping) and hasattr(pool, "connection_class")):
         kinds = "a URL, a client or a pool of redis-py or valkey-py, or a cache of Django that uses Redis"
         raise SettingError(f"a server must be {kinds}, not {type(pool).__name__}")
-    _refuse_without_server(pool, pool.connection_class)
+    _reject_unsupported(pool, pool.connection_class)
     settings, name = _settings(pool.connection_kwargs, pool.connection_class), _class_names(pool.connection_class)[0]
     if name not in ("Connection", "SSLConnection") and not (settings.get("host") or settings.get("path")):
-        raise SettingError(f"a client with {name} names no host: give the URL of its server in its place")
+        raise SettingError(f"a client with {name} has no host: give the URL of its server instead")
     return settings
 
 
 def _settings(arguments: Mapping[str, Any], connection: object) -> dict[str, Any]:
-    """Of connections of a class, which decides on TLS."""
+    """Return `arguments` with the TLS settings that the connection class implies."""
     settings = {**arguments, "ssl": any("SSL" in name for name in _class_names(connection))}
     if not _checks_hostname_by_default(connection):
-        # Then False is not the program's choice. Quorate checks the name, and says so if it is another one.
+        # False is only the client's default here. Quorate verifies the hostname, and reports a mismatch.
         settings.pop("ssl_check_hostname", None)
     return settings
 
 
 def _url_of_sentinels(pool: Any) -> str:
-    """Of a pool of `master_for`. One of `slave_for` leads to the primary, too."""
+    """Return the URL for a `master_for` pool. A `slave_for` pool also resolves to the primary."""
     manager, service = pool.sentinel_manager, pool.service_name
     if getattr(manager, "_force_master_ip", None):
-        raise SettingError(f"a client with force_master_ip cannot be taken over: {_ANNOUNCED} (replica-announce-ip)")
+        raise SettingError(f"a client with force_master_ip is not supported: {_ANNOUNCE_HINT} (replica-announce-ip)")
     sentinels = [_settings_of_server(_pool(client)) for client in list(manager.sentinels)]
     if not sentinels:
-        raise SettingError("the client names no Sentinel: give the addresses of all of them")
-    settings, own = _settings(pool.connection_kwargs, pool.connection_class), sentinels[0]
-    if len({(_login(one), one["ssl"], *sorted(_options(one).items())) for one in sentinels}) > 1:
-        raise SettingError("the Sentinels of the client differ in their logins or in TLS: give all the same")
+        raise SettingError("the client has no Sentinel addresses: list all Sentinels")
+    settings, first = _settings(pool.connection_kwargs, pool.connection_class), sentinels[0]
+    if len({(_login(sentinel), sentinel["ssl"], *sorted(_options(sentinel).items())) for sentinel in sentinels}) > 1:
+        raise SettingError("the client's Sentinels differ in credentials or TLS settings: use the same for all")
     options = _options(settings)
-    for name, value in _options(own).items():
+    for name, value in _options(first).items():
         if options.setdefault(name, value) != value:
-            remedy = "give both the same. One file in ssl_ca_certs may have several authorities"
-            raise SettingError(f"the client has another {name} for the Sentinels than for the servers: {remedy}")
-    options.update((f"sentinel_{name}", text) for name, text in zip(("username", "password"), _login(own)) if text)
-    if own["ssl"] != settings["ssl"]:
-        options["sentinel_tls"] = "true" if own["ssl"] else "false"
-    places = _places((one.get("host"), one.get("port")) for one in sentinels)
-    return _joined("+sentinel", settings, f"{places}/{_encoded(service)}/{_database(settings)}", options)
+            remedy = "use the same value for both. The ssl_ca_certs file may contain several certificate authorities"
+            raise SettingError(f"the client has a different {name} for the Sentinels than for the servers: {remedy}")
+    options.update((f"sentinel_{name}", text) for name, text in zip(("username", "password"), _login(first)) if text)
+    if first["ssl"] != settings["ssl"]:
+        options["sentinel_tls"] = "true" if first["ssl"] else "false"
+    addresses = _host_ports((sentinel.get("host"), sentinel.get("port")) for sentinel in sentinels)
+    return _build_url("+sentinel", settings, f"{addresses}/{_encoded(service)}/{_database(settings)}", options)
 
 
 def _url_of_cluster(client: Any) -> str:
-    """The nodes that the program gave are the witnesses. Those that the client discovers differ between processes."""
+    """Return the URL for a cluster client. Its startup nodes are the witnesses: discovered nodes vary by process."""
     manager = client.nodes_manager
     if getattr(manager, "address_remap", None):
-        raise SettingError(f"a client with address_remap cannot be taken over: {_ANNOUNCED} (cluster-announce-ip)")
+        raise SettingError(f"a client with address_remap is not supported: {_ANNOUNCE_HINT} (cluster-announce-ip)")
     nodes = getattr(client, "startup_nodes", None)
     if not nodes:
         remedy = 'give them as "redis+cluster://n1:6379,n2:6379,n3:6379", or use redis-py 7 or later'
         raise SettingError(f"this client of Redis Cluster does not keep the nodes that it was given: {remedy}")
-    # The client has put a function of its own in the place of the program's.
+    # The client has replaced the program's connect function with its own.
     arguments = {name: value for name, value in manager.connection_kwargs.items() if not name.endswith("_connect_func")}
     arguments["redis_connect_func"] = getattr(client, "user_on_connect_func", None)
     settings = _settings(arguments, arguments["connection_class"]) if "connection_class" in arguments else arguments
-    return _joined("+cluster", settings, _places((node.host, node.port) for node in nodes), _options(settings))
+    return _build_url("+cluster", settings, _host_ports((node.host, node.port) for node in nodes), _options(settings))
 
 
 def _checks_hostname_by_default(connection: object) -> bool:
-    """valkey-py does not, and neither does redis-py before version 6."""
+    """Return the default of `ssl_check_hostname`, which is False in valkey-py and before redis-py 6."""
     for kind in getattr(connection, "__mro__", ()):
         if option := inspect.signature(kind.__init__).parameters.get("ssl_check_hostname"):
             return bool(option.default)
@@ -222,16 +225,16 @@ def _checks_hostname_by_default(connection: object) -> bool:
 
 
 def _url(settings: dict[str, Any]) -> str:
-    """Of a single server."""
+    """Return the URL of a standalone server."""
     options, database = _options(settings), _database(settings)
     if path := settings.get("unix_socket_path") or settings.get("path"):
         query = _query({"db": database, **options})
         return f"unix://{_credentials(settings)}{_encoded(os.path.abspath(path), '/')}{query}"
-    place = _place(settings.get("host", "localhost"), settings.get("port", 6379))
-    return _joined("", settings, f"{place}/{database}", options)
+    address = _host_port(settings.get("host", "localhost"), settings.get("port", 6379))
+    return _build_url("", settings, f"{address}/{database}", options)
 
 
-def _joined(kind: str, settings: dict[str, Any], address: str, options: dict[str, str]) -> str:
+def _build_url(kind: str, settings: dict[str, Any], address: str, options: dict[str, str]) -> str:
     return f"redis{'s' if settings.get('ssl') else ''}{kind}://{_credentials(settings)}{address}{_query(options)}"
 
 
@@ -243,15 +246,15 @@ def _database(settings: dict[str, Any]) -> str:
     return _encoded(settings.get("db") or 0)
 
 
-def _fixed_provider(settings: dict[str, Any]) -> Any:
+def _static_provider(settings: dict[str, Any]) -> Any:
     """The `credential_provider`, if it only holds a user and a password."""
     provider = settings.get("credential_provider")
     return provider if type(provider).__name__ == "UsernamePasswordCredentialProvider" else None
 
 
 def _login(settings: dict[str, Any]) -> tuple[str, str]:
-    """User and password, encoded."""
-    login = vars(provider) if (provider := _fixed_provider(settings)) else settings
+    """Return the percent-encoded username and password."""
+    login = vars(provider) if (provider := _static_provider(settings)) else settings
     return _encoded(login.get("username") or ""), _encoded(login.get("password") or "")
 
 
@@ -261,15 +264,17 @@ def _credentials(settings: dict[str, Any]) -> str:
 
 
 def _options(settings: dict[str, Any]) -> dict[str, str]:
-    """Those that decide whom a client trusts and how it logs in, encoded. As in redis-py, TLS needs `ssl`."""
+    """Return the percent-encoded TLS and authentication options. As in redis-py, TLS options need `ssl`."""
     is_tls = settings.get("ssl")
-    options = {name: value for name, value in settings.items() if name in _LOGINS or (is_tls and name[:4] == "ssl_")}
-    if _fixed_provider(settings):
+    options = {
+        name: value for name, value in settings.items() if name in _AUTH_OPTIONS or (is_tls and name[:4] == "ssl_")
+    }
+    if _static_provider(settings):
         del options["credential_provider"]
-    # Also None turns the check off. The default has several spellings, which must not count as differences.
-    asked = options.pop("ssl_cert_reqs", "required") or "none"
-    if _encoded(asked) not in ("required", "2"):
-        options["ssl_cert_reqs"] = asked
+    # None also disables verification. The default has several spellings, which must compare equal.
+    cert_reqs = options.pop("ssl_cert_reqs", "required") or "none"
+    if _encoded(cert_reqs) not in ("required", "2"):
+        options["ssl_cert_reqs"] = cert_reqs
     return {
         quote(name): _encoded(value)
         for name, value in options.items()
@@ -277,14 +282,14 @@ def _options(settings: dict[str, Any]) -> dict[str, str]:
     }
 
 
-def _places(addresses: Iterable[tuple[object, object]]) -> str:
-    """Sorted, because a client moves the node that has answered to the front."""
-    return ",".join(sorted({_place(host, port) for host, port in addresses}))
+def _host_ports(addresses: Iterable[tuple[object, object]]) -> str:
+    """Join the addresses in sorted order, because a client moves the node that responded to the front."""
+    return ",".join(sorted({_host_port(host, port) for host, port in addresses}))
 
 
-def _place(host: object, port: object) -> str:
+def _host_port(host: object, port: object) -> str:
     if not (host and port):
-        # As from an environment variable that is not set.
+        # The usual cause is an unset environment variable.
         raise SettingError(f"the {'port' if host else 'host'} of a server is empty: give it a value")
     name = _encoded(host, ":")
     # An IPv6 address needs brackets in a URL.

@@ -17,33 +17,33 @@ import (
 	quorate "quorate.dev/go"
 )
 
-// Quorate's lease waits for the release of the Lease, and must not end meanwhile.
-const oldReleaseTimeout = time.Second
+// Short, because Quorate's lease is released after the Kubernetes Lease, and must not expire meanwhile.
+const kubeReleaseTimeout = time.Second
 
-var errOldLeaseLost = fmt.Errorf("%w: the Kubernetes Lease was not renewed in time", quorate.ErrStopped)
+var errKubeLeaseLost = fmt.Errorf("%w: the Kubernetes Lease was not renewed in time", quorate.ErrStopped)
 
-// oldLease is the Kubernetes Lease of AlsoHoldLease. It is taken after Quorate's lease, so that no two replicas can
-// each hold one of them and wait for the other. A nil one does nothing.
-type oldLease struct {
+// kubeLease is the Kubernetes Lease of AlsoHoldLease. It is acquired after Quorate's lease, so that two replicas cannot
+// deadlock by holding one each. A nil kubeLease does nothing.
+type kubeLease struct {
 	lock    resourcelock.Interface
 	timed   *timedLock
 	elector *election.LeaderElector
-	// From the sending of a renewal until the work must begin to stop, and until it must have ended.
+	// The soft and the hard deadline, counted from when the last renewal was sent.
 	stopAfter, endAfter time.Duration
 
 	renewing     context.Context
 	stopRenewing context.CancelFunc
-	// Closed when the Lease is held; when client-go has returned; and when the work must have ended after a loss.
+	// held is closed when the Lease is acquired, stopped when client-go has returned, and expired at the hard deadline.
 	held, stopped, expired chan struct{}
 	isStarted              bool
 }
 
-func newOldLease(config *rest.Config, mgr manager.Manager, options manager.Options) (*oldLease, error) {
+func newKubeLease(config *rest.Config, mgr manager.Manager, options manager.Options) (*kubeLease, error) {
 	// controller-runtime's defaults.
 	duration := ptr.Deref(options.LeaseDuration, 15*time.Second)
 	deadline := ptr.Deref(options.RenewDeadline, 10*time.Second)
 	retry := ptr.Deref(options.RetryPeriod, 2*time.Second)
-	o := &oldLease{
+	o := &kubeLease{
 		lock: options.LeaderElectionResourceLockInterface,
 		// The last quarter is for the process to exit.
 		stopAfter: deadline, endAfter: duration - (duration-deadline)/4,
@@ -68,7 +68,7 @@ func newOldLease(config *rest.Config, mgr manager.Manager, options manager.Optio
 		}
 	}
 	o.timed = &timedLock{Interface: o.lock}
-	// Without ReleaseOnCancel, which also releases after a failed renewal, while the work runs.
+	// ReleaseOnCancel stays off, because it also releases after a failed renewal, while the work is still running.
 	o.elector, err = election.NewLeaderElector(election.LeaderElectionConfig{
 		Lock: o.timed, LeaseDuration: duration, RenewDeadline: deadline, RetryPeriod: retry, Name: o.lock.Describe(),
 		Callbacks: election.LeaderCallbacks{
@@ -79,8 +79,8 @@ func newOldLease(config *rest.Config, mgr manager.Manager, options manager.Optio
 	return o, err
 }
 
-// acquire reports false if ctx ends first. It calls abort if the Lease is lost later.
-func (o *oldLease) acquire(ctx context.Context, abort func(cause error)) bool {
+// acquire waits for the Lease, and returns false if ctx is done first. It calls abort if the Lease is lost later.
+func (o *kubeLease) acquire(ctx context.Context, abort func(cause error)) bool {
 	o.isStarted = true
 	go func() {
 		defer close(o.stopped)
@@ -95,24 +95,24 @@ func (o *oldLease) acquire(ctx context.Context, abort func(cause error)) bool {
 	}
 }
 
-// watch counts from the sending of the last renewal. client-go counts from its response, which may be seconds late,
-// while other replicas count from the write.
-func (o *oldLease) watch(abort func(cause error)) {
-	for left := o.timed.left(o.stopAfter); left > 0; left = o.timed.left(o.stopAfter) {
+// watch enforces the deadlines, counted from when the last renewal was sent. client-go counts from the response, which
+// may be seconds late, while other replicas count from the write.
+func (o *kubeLease) watch(abort func(cause error)) {
+	for left := o.timed.remaining(o.stopAfter); left > 0; left = o.timed.remaining(o.stopAfter) {
 		select {
 		case <-time.After(left):
 		case <-o.renewing.Done():
 			return
 		}
 	}
-	abort(errOldLeaseLost)
-	for left := o.timed.left(o.endAfter); left > 0; left = o.timed.left(o.endAfter) {
+	abort(errKubeLeaseLost)
+	for left := o.timed.remaining(o.endAfter); left > 0; left = o.timed.remaining(o.endAfter) {
 		time.Sleep(left)
 	}
 	close(o.expired)
 }
 
-// timedLock knows when its last successful write was sent.
+// timedLock records when its last successful write was sent.
 type timedLock struct {
 	resourcelock.Interface
 	sent atomic.Pointer[time.Time]
@@ -135,25 +135,25 @@ func (l *timedLock) timed(write func() error) error {
 	return err
 }
 
-// left is what remains of a duration that began with the last write. There must have been one.
-func (l *timedLock) left(duration time.Duration) time.Duration {
+// remaining returns how much of duration is left, counted from the last write. It requires a successful write.
+func (l *timedLock) remaining(duration time.Duration) time.Duration {
 	return duration - time.Since(*l.sent.Load())
 }
 
-func (o *oldLease) expires() <-chan struct{} {
+func (o *kubeLease) expires() <-chan struct{} {
 	if o == nil {
 		return nil
 	}
 	return o.expired
 }
 
-func (o *oldLease) release() error {
+func (o *kubeLease) release() error {
 	if o == nil || !o.isStarted {
 		return nil
 	}
 	o.stopRenewing()
 	<-o.stopped
-	ctx, cancel := context.WithTimeout(context.Background(), oldReleaseTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), kubeReleaseTimeout)
 	defer cancel()
 	record, _, err := o.lock.Get(ctx)
 	if err != nil || record.HolderIdentity != o.lock.Identity() {
