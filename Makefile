@@ -33,10 +33,11 @@ DESTDIR ?=
 TESTS ?=
 # Not empty: a target also runs what only the full run has, such as older releases, other Pythons and all tests on a cluster.
 FULL ?=
-LAST_RELEASE = a3c748b4
-OLDER_RELEASES = 1723ee8 8712a15 a473ba2 fff6d756 00119d87
-# A test that runs one has its commit in its name.
-SKIP_OLDER = $(if $(FULL),,$(foreach commit,$(OLDER_RELEASES),$(if $(findstring $(commit),$(TESTS)),,--skip $(commit))))
+LAST_RELEASE = 0.4.0
+OLDER_RELEASES = 0.1.0-pre1 0.1.0-pre2 0.1.0 0.2.0 0.3.0
+# A test that runs one has its version in its name, such as v0_3_0.
+OLDER_IN_NAMES = $(addprefix v,$(subst -,_,$(subst .,_,$(OLDER_RELEASES))))
+SKIP_OLDER = $(if $(FULL),,$(foreach name,$(OLDER_IN_NAMES),$(if $(findstring $(name),$(TESTS)),,--skip $(name))))
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
 PROFILE ?= release
 # Scripts for earlier versions may name this profile.
@@ -242,7 +243,7 @@ PYTHON = $(call python_with,python-tests,python-tests/python)
 OLDEST = $(call python_with,python-39/packages,python-39/bin/python)
 NEWEST = $(call python_with,python-newest/packages,python-newest/bin/python)
 PYTEST = -m pytest --config-file python/pyproject.toml python/tests $(if $(TESTS),-k '$(TESTS)')
-NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_it_is_installed_from[its source]'
+NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_package_installs_from[source]'
 # A command that runs the tests.
 AROUND =
 TYPED_SCRIPTS = scripts/notices.py scripts/rename-wheel.py bench/scale
@@ -276,7 +277,7 @@ test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, rea
 	@scripts/tools.sh rust redis apiserver
 	@$(MAKE) --no-print-directory released
 	$(BUILD)
-	$(BOUNDED) scripts/go.sh test '$(TESTS)' '$(if $(FULL),,a473ba2|./a473ba2|./fff6d756|./00119d87)'
+	$(BOUNDED) scripts/go.sh test '$(TESTS)' '$(if $(FULL),,v0_1_0|./v0_1_0|./v0_2_0|./v0_3_0)'
 
 .PHONY: test-gates
 test-gates: ## the injector, a controller of kube-rs, and what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
@@ -369,7 +370,7 @@ cluster-up: PROFILE = dev
 cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-cluster` (CLUSTER=name)
 	@scripts/tools.sh root rust static notices servers cluster registry
 	@$(MAKE) --no-print-directory static PROFILE='$(PROFILE)'
-	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(FULL),8712a15 fff6d756 00119d87)
+	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(FULL),0.1.0-pre2 0.2.0 0.3.0)
 	@$(CLUSTER_SH) up
 
 .PHONY: test-cluster
@@ -557,8 +558,8 @@ tools: ## install what `.ci/run --all` needs, and only what is missing
 # Exit code 3 means that the repository's history is missing.
 .PHONY: released
 released: ## compile the last release for the tests of upgrades (FULL=yes: all releases)
-	@for commit in $(LAST_RELEASE) $(if $(FULL),$(OLDER_RELEASES)); do \
-	    scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; \
+	@for version in $(LAST_RELEASE) $(if $(FULL),$(OLDER_RELEASES)); do \
+	    scripts/released.sh $$version >/dev/null || [ $$? -eq 3 ] || exit; \
 	done
 
 .PHONY: clean-cache

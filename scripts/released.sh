@@ -1,28 +1,35 @@
 #!/usr/bin/env bash
-# Prints the path of the program as a commit of this repository had it, and builds it first if it is not there: for tests of
-# upgrades. It can do everything but speak with Kubernetes.
+# Prints the path of a released program for tests of upgrades, and builds it first if necessary. It has no Kubernetes support.
 #
-# usage: scripts/released.sh COMMIT
-# Exits with 3 where that commit cannot be had: in an unpacked archive, or in a clone without history or network.
+# usage: scripts/released.sh [--commit] VERSION    a version from the table in docs/operate/upgrading.md, or a commit
+#   --commit   only print its commit
+# Exits with 3 if the commit is missing: in an unpacked archive, or in a clone without history or network.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 commit_of() { git rev-parse --verify --quiet "$1^{commit}" 2>/dev/null; }
 
-commit=$(commit_of "$1") || {
+version=${!#}
+revision=$(awk -F ' [|] ' -v row="| [$version](" 'index($0, row) == 1 { print $3; exit }' docs/operate/upgrading.md)
+revision=${revision:-$version}
+commit=$(commit_of "$revision") || {
     git fetch --quiet --unshallow 2>/dev/null
-    commit=$(commit_of "$1")
+    commit=$(commit_of "$revision")
 } || {
-    printf 'released: %s is not in this checkout: clone the repository with its history\n' "$1" >&2
+    printf 'released: %s is not in this checkout: clone the repository with its history\n' "$version" >&2
     exit 3
 }
+if [ "$1" = --commit ]; then
+    printf '%s\n' "$commit"
+    exit
+fi
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/quorate/$(uname -m)/released/$commit
 program=$cache/quorate
 mkdir -p "$cache"
 exec 9>"$cache/lock"
 flock 9
 if ! sha256sum --check --status "$cache/checksum" 2>/dev/null; then
-    printf 'released: building %s, once\n' "$commit" >&2
+    printf 'released: building %s, once\n' "$version" >&2
     source=$(mktemp -d)
     trap 'rm -rf "$source"' EXIT
     # All releases share one folder for their dependencies. Cargo knows sources by their age, so they get the present time.

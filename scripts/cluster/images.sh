@@ -3,7 +3,7 @@
 # one with the programs that the chart's voters and the tests' workers need, one in the place of the chart's default for voters, and
 # what holds a pod's namespaces.
 #
-# usage: scripts/cluster/images.sh [COMMIT OF A RELEASE…]
+# usage: scripts/cluster/images.sh [RELEASED VERSION…]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -34,10 +34,10 @@ rm -r "$programs"
 
 scripts/image.sh "$folder/quorate.tar"
 
-for commit in "$@"; do
+for version in "$@"; do
     # Without the repository's history there is none, and the test of an upgrade is left out.
-    if program=$(scripts/released.sh "$commit"); then
-        image "$commit" "docker.io/library/quorate:$commit" --entry /quorate --user 65532:65532 \
+    if program=$(scripts/released.sh "$version"); then
+        image "$version" "docker.io/library/quorate:released-$version" --entry /quorate --user 65532:65532 \
             --program "$program" "$program=/quorate"
     else
         [ $? -eq 3 ]

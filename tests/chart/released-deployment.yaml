@@ -1,4 +1,4 @@
-# What chart 0.1.0 (a473ba2) renders for ci/wrapped-work-values.yaml, without the image of Quorate and the probes.
+# What chart 0.1.0 renders for ci/wrapped-work-values.yaml, without the image of Quorate and the probes.
 strategy:
   type: RollingUpdate
   rollingUpdate: {maxSurge: 1, maxUnavailable: 100%}

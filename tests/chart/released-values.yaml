@@ -1,4 +1,4 @@
-# The values of the first released chart, 1723ee8: they keep working.
+# The values of the first released chart, 0.1.0-pre1: they keep working.
 global: {}
 enabled: true
 nameOverride: ''

@@ -156,7 +156,7 @@ fn alert_coverage_table_matches_real_metrics() {
 #[test]
 #[ignore = "takes long"]
 fn alert_coverage_table_holds_for_processes_of_0_4_0() {
-    let built = Command::new(repo_root().join("scripts/released.sh")).arg("a3c748b4").output().unwrap();
+    let built = Command::new(repo_root().join("scripts/released.sh")).arg("0.4.0").output().unwrap();
     if built.status.code() == Some(3) {
         quorate_testkit::not_tested(&format!("upgrades: {}", String::from_utf8_lossy(&built.stderr)));
         return;

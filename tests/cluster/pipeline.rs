@@ -87,11 +87,11 @@ fn pipeline_check_rejects_bad_releases_and_recovery_restores_revision() {
     let terminal = &pipeline.terminal;
     let helm = "helm upgrade --install leader --set replicas=0,bundledVoters.enabled=true --wait";
     terminal.run(&format!(
-        "{helm} {}/charts/quorate --set-string image.tag={LAST_RELEASE}",
+        "{helm} {}/charts/quorate --set-string image.tag=released-{LAST_RELEASE}",
         released.path().display()
     ));
     pipeline.release(
-        &format!("$(scripts/released.sh {LAST_RELEASE}) inject --image quorate:{LAST_RELEASE}"),
+        &format!("$(scripts/released.sh {LAST_RELEASE}) inject --image quorate:released-{LAST_RELEASE}"),
         "first",
     );
     pipeline.assert_passes("first");

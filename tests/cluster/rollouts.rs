@@ -15,7 +15,7 @@ use super::kubernetes::{
 use super::release::{HELMS, Release};
 use super::watch::LeaderWatch;
 
-pub const LAST_RELEASE: &str = "a3c748b4";
+pub const LAST_RELEASE: &str = "0.4.0";
 
 fn installed(namespace: &TestNamespace) -> Release<'_> {
     Release::install(namespace, HELMS[1], &[])
@@ -84,13 +84,15 @@ fn voter_rollout_waits_for_rejoining_voter() {
 }
 
 /// The chart of a release; none where the repository's history is missing.
-pub fn released_chart(commit: &str) -> Option<TempDir> {
-    if !repo_root().join(format!("target/cluster-images/{commit}.tar")).exists() {
+pub fn released_chart(version: &str) -> Option<TempDir> {
+    if !repo_root().join(format!("target/cluster-images/{version}.tar")).exists() {
         quorate_testkit::not_tested("upgrades: there is no image of the released version");
         return None;
     }
     let folder = tempfile::tempdir().unwrap();
-    let archive = format!("git archive {commit} charts/quorate | tar --extract --directory \"$0\"");
+    let archive = format!(
+        "git archive $(scripts/released.sh --commit {version}) charts/quorate | tar --extract --directory \"$0\""
+    );
     stdout_of(
         Command::new("bash")
             .args(["-o", "pipefail", "-c", &archive])
@@ -106,18 +108,18 @@ fn upgrade_from_last_release_and_rollback_hand_over_cleanly() {
 }
 
 #[test]
-fn upgrade_from_00119d87_and_rollback_hand_over_cleanly() {
-    upgrade_and_roll_back("00119d87", |_chart| ());
+fn upgrade_from_v0_3_0_and_rollback_hand_over_cleanly() {
+    upgrade_and_roll_back("0.3.0", |_chart| ());
 }
 
 #[test]
-fn upgrade_from_fff6d756_and_rollback_hand_over_cleanly() {
-    upgrade_and_roll_back("fff6d756", outlast_dns_cache);
+fn upgrade_from_v0_2_0_and_rollback_hand_over_cleanly() {
+    upgrade_and_roll_back("0.2.0", outlast_dns_cache);
 }
 
 #[test]
-fn upgrade_from_8712a15_and_rollback_hand_over_cleanly() {
-    upgrade_and_roll_back("8712a15", outlast_dns_cache);
+fn upgrade_from_v0_1_0_pre2_and_rollback_hand_over_cleanly() {
+    upgrade_and_roll_back("0.1.0-pre2", outlast_dns_cache);
 }
 
 /// A chart before 0.3.0 calls a voter Ready while the DNS has its former address. docs/operate/upgrading.md has this remedy for going back.
@@ -130,12 +132,12 @@ fn outlast_dns_cache(chart: &Path) {
         .unwrap();
 }
 
-fn upgrade_and_roll_back(commit: &str, prepare_chart: fn(&Path)) {
-    let Some(released) = released_chart(commit) else { return };
+fn upgrade_and_roll_back(version: &str, prepare_chart: fn(&Path)) {
+    let Some(released) = released_chart(version) else { return };
     prepare_chart(&released.path().join("charts/quorate"));
     let namespace = TestNamespace::new("upgrade");
     let release = Release::of(&namespace, HELMS[1]);
-    release.upgrade_to_version(&released.path().join("charts/quorate"), commit);
+    release.upgrade_to_version(&released.path().join("charts/quorate"), &format!("released-{version}"));
     let watch = LeaderWatch::over(&namespace);
     eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
     release.upgrade_to_version(&repo_root().join("charts/quorate"), "");

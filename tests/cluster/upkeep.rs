@@ -52,12 +52,12 @@ fn gitops_sync_survives_regenerated_passwords() {
 }
 
 #[test]
-fn gitops_sync_from_00119d87_survives_regenerated_passwords() {
-    sync_from("00119d87");
+fn gitops_sync_from_v0_3_0_survives_regenerated_passwords() {
+    sync_from("0.3.0");
 }
 
-fn sync_from(commit: &str) {
-    let Some(released) = released_chart(commit) else { return };
+fn sync_from(version: &str) {
+    let Some(released) = released_chart(version) else { return };
     let namespace = TestNamespace::new("synced");
     let terminal = Terminal::new(&namespace);
     let sync = |root: &str| {
@@ -81,12 +81,12 @@ fn password_rotation_restarts_no_voter() {
 }
 
 #[test]
-fn password_rotation_after_upgrade_from_00119d87_restarts_no_voter() {
-    rotate_after_upgrade_from("00119d87");
+fn password_rotation_after_upgrade_from_v0_3_0_restarts_no_voter() {
+    rotate_after_upgrade_from("0.3.0");
 }
 
-fn rotate_after_upgrade_from(commit: &str) {
-    let Some(released) = released_chart(commit) else { return };
+fn rotate_after_upgrade_from(version: &str) {
+    let Some(released) = released_chart(version) else { return };
     let namespace = TestNamespace::new("rotated");
     let terminal = Terminal::new(&namespace);
     terminal.run(&format!("helm install leader {}/charts/quorate {VALUES}", released.path().display()));

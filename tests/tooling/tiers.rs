@@ -20,7 +20,7 @@ mod campaigns {
 }
 mod upgrade {
     #[test] #[ignore = "needs a release"] fn last() { super::note() }
-    #[test] #[ignore = "needs a release"] fn from_a473ba2() { super::note() }
+    #[test] #[ignore = "needs a release"] fn from_v0_1_0() { super::note() }
 }
 "#;
 
@@ -54,7 +54,7 @@ fn make_targets_select_expected_test_tiers() {
         ("test", "campaigns::first first"),
         ("test-slow", "slow"),
         ("test-upgrades", "upgrade::last"),
-        ("test-upgrades FULL=yes", "upgrade::from_a473ba2 upgrade::last"),
+        ("test-upgrades FULL=yes", "upgrade::from_v0_1_0 upgrade::last"),
         ("test-more SIM_TESTS=", "campaigns::long"),
     ] {
         run(&checkout, &format!("make {target}")).unwrap();

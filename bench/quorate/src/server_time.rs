@@ -13,7 +13,7 @@ use crate::agent::{Agent, NAMES, Spec, program, wait};
 use crate::figure::{Line, quantile, samples};
 use crate::report_figure_in;
 
-const RELEASED: &str = "8712a15";
+const RELEASED: &str = "0.1.0-pre2";
 /// The default: a fifth of 10 s. In that time a leader renews once and polls four times.
 const RENEW_INTERVAL: Duration = Duration::from_secs(2);
 /// Over how many renewals, and over how many with `BENCH_QUICK=1`.

@@ -1,5 +1,5 @@
-//! The program of commit 8712a15 knows no `formerVoters`, and stays out after a change of the voters. That of commit
-//! a473ba2 knows them, and leads by the former list alone until the change begins.
+//! Version 0.1.0-pre2 knows no `formerVoters`, and stays out after a change of the voters. Version
+//! 0.1.0 knows them, and leads by the former list alone until the change begins.
 
 use std::process::Stdio;
 
@@ -12,7 +12,7 @@ use crate::upgrade::harness::{Program, TTL, with_releases};
 
 #[test]
 #[ignore = "needs a released program"]
-fn voter_change_makes_8712a15_inert_until_reset() {
+fn voter_change_makes_v0_1_0_pre2_inert_until_reset() {
     if !Program::releases_available() {
         return;
     }
@@ -23,7 +23,7 @@ fn voter_change_makes_8712a15_inert_until_reset() {
     voters.servers.extend(more.servers);
     let former: Vec<_> = old.iter().map(|(name, url)| format!("{name}={url}")).collect();
     let previous =
-        |identity, urls| Launch::new(identity, urls, ttl).with_program(Program::Format2.path()).start();
+        |identity, urls| Launch::new(identity, urls, ttl).with_program(Program::PreRelease2.path()).start();
     let command = |name| {
         let mut command = quorate(&[name, "--yes", "--ttl=3s"], voters.urls());
         command.env("QUORATE_TIMING_VOTER_TIMEOUT", "600ms");
@@ -53,7 +53,7 @@ fn voter_change_makes_8712a15_inert_until_reset() {
     eventually("it leads again", || back.term() > term);
 }
 
-with_releases!(mixed_versions_hand_over_during_voter_change, of_a473ba2: Version01);
+with_releases!(mixed_versions_hand_over_during_voter_change, v0_1_0: V0_1_0);
 
 fn mixed_versions_hand_over_during_voter_change(release: Program) {
     let Some(program) = release.built() else { return };
@@ -67,7 +67,7 @@ fn mixed_versions_hand_over_during_voter_change(release: Program) {
     let by_wire = ["d", "e", "f"].into_iter().zip(wires.iter().map(Forwarder::url));
     let with_former = |launch: Launch| launch.environment("QUORATE_FORMER_VOTERS", &former_urls);
 
-    let leads_by_former_list = release == Program::Version01;
+    let leads_by_former_list = release == Program::V0_1_0;
     if leads_by_former_list {
         wires.iter().for_each(Forwarder::cut);
     }

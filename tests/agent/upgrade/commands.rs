@@ -3,7 +3,7 @@
 use quorate_testkit::candidate::eventually;
 use serde_json::Value;
 
-use crate::upgrade::harness::Program::{Format1, Format2, Present};
+use crate::upgrade::harness::Program::{Current, PreRelease1, PreRelease2};
 use crate::upgrade::harness::{FORMAT_1_RECORD_KEY, MEMORY_KEY, Program, Rollout, TTL, with_releases};
 
 fn assert_leader_is_shown(rollout: &Rollout, reader: Program) {
@@ -19,9 +19,9 @@ fn assert_leader_is_shown(rollout: &Rollout, reader: Program) {
                 && shown["voter"].as_array().unwrap().iter().all(|voter| voter["state"] == "member")
         });
     }
-    if reader == Present {
+    if reader == Current {
         eventually("status --all lists the election with its leader", || {
-            let (_, table) = rollout.command(Present, &["status", "--all"]);
+            let (_, table) = rollout.command(Current, &["status", "--all"]);
             let mut elections = table.lines().skip_while(|line| !line.starts_with("ELECTION"));
             elections.nth(1).is_some_and(|row| row.starts_with("orders ") && row.contains(identity))
         });
@@ -29,15 +29,17 @@ fn assert_leader_is_shown(rollout: &Rollout, reader: Program) {
 }
 
 /// The severities of the findings of `check` about programs of format 1.
-fn findings_about_1723ee8(rollout: &Rollout) -> Vec<Value> {
-    let checked = rollout.json(Present, "check");
+fn findings_about_v0_1_0_pre1(rollout: &Rollout) -> Vec<Value> {
+    let checked = rollout.json(Current, "check");
     let findings = checked["findings"].as_array().unwrap().iter();
     findings.filter(|one| one.to_string().contains("0.1.0-pre1")).map(|one| one["severity"].clone()).collect()
 }
 
 /// There is no finding about a voter that misses the timeout.
 fn wait_for_finding_per_voter(rollout: &Rollout, severity: &str) {
-    eventually(&format!("a {severity} for each voter"), || findings_about_1723ee8(rollout) == [severity; 3]);
+    eventually(&format!("a {severity} for each voter"), || {
+        findings_about_v0_1_0_pre1(rollout) == [severity; 3]
+    });
 }
 
 fn assert_reset_works(rollout: &mut Rollout, reader: Program) {
@@ -64,38 +66,38 @@ fn reads_and_resets(writer: Program, reader: Program) {
 }
 
 fn current_cli_reads_and_resets_old_version_data(release: Program) {
-    reads_and_resets(release, Present);
+    reads_and_resets(release, Current);
 }
-with_releases!(current_cli_reads_and_resets_old_version_data, of_8712a15: Format2);
+with_releases!(current_cli_reads_and_resets_old_version_data, v0_1_0_pre2: PreRelease2);
 
 fn old_cli_reads_and_resets_current_version_data(release: Program) {
-    reads_and_resets(Present, release);
+    reads_and_resets(Current, release);
 }
-with_releases!(old_cli_reads_and_resets_current_version_data, of_8712a15: Format2);
+with_releases!(old_cli_reads_and_resets_current_version_data, v0_1_0_pre2: PreRelease2);
 
 #[test]
 #[ignore = "needs a released program"]
-fn leader_of_1723ee8_is_shown_but_fails_check() {
+fn leader_of_v0_1_0_pre1_is_shown_but_fails_check() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
-    rollout.lead(Format1);
-    assert_leader_is_shown(&rollout, Present);
+    rollout.lead(PreRelease1);
+    assert_leader_is_shown(&rollout, Current);
     wait_for_finding_per_voter(&rollout, "failure");
     assert_eq!(rollout.redis(&["EXISTS", MEMORY_KEY]), ["0"; 3]);
     assert_eq!(rollout.records_of_format_1(), 3);
-    assert_reset_works(&mut rollout, Present);
+    assert_reset_works(&mut rollout, Current);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn check_notes_leftover_records_of_1723ee8() {
+fn check_notes_leftover_records_of_v0_1_0_pre1() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
-    rollout.lead(Format1);
+    rollout.lead(PreRelease1);
     rollout.end_all();
     wait_for_finding_per_voter(&rollout, "note");
-    rollout.lead(Format2);
-    assert_leader_is_shown(&rollout, Present);
+    rollout.lead(PreRelease2);
+    assert_leader_is_shown(&rollout, Current);
     wait_for_finding_per_voter(&rollout, "note");
     rollout.end_all();
-    rollout.lead(Present);
-    assert_eq!(findings_about_1723ee8(&rollout), [""; 0]);
+    rollout.lead(Current);
+    assert_eq!(findings_about_v0_1_0_pre1(&rollout), [""; 0]);
 }

@@ -11,18 +11,18 @@ use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Voters, boot_time, logged_us, memory_field};
 use serde::{Deserialize, Serialize};
 
-use super::harness::Program::{Format1, Format2, Present, Version01, Version02, Version03};
+use super::harness::Program::{Current, PreRelease1, PreRelease2, V0_1_0, V0_2_0, V0_3_0};
 use super::harness::{FORMAT_1_RECORD_KEY, MEMORY_KEY, Program, Rollout, TTL};
 use super::stored::{FAR_FUTURE_TERM, assert_converted, lead_in_sequence};
 
 /// The name of each fixture, and the programs that have led one after the other.
 const WRITERS: [(&str, &[Program]); 6] = [
-    ("1723ee8", &[Format1]),
-    ("8712a15-format-1", &[Format1, Format2]),
-    ("8712a15", &[Format2]),
-    ("a473ba2", &[Version01]),
-    ("fff6d756", &[Version02]),
-    ("00119d87", &[Version03]),
+    ("0.1.0-pre1", &[PreRelease1]),
+    ("0.1.0-pre2-format-1", &[PreRelease1, PreRelease2]),
+    ("0.1.0-pre2", &[PreRelease2]),
+    ("0.1.0", &[V0_1_0]),
+    ("0.2.0", &[V0_2_0]),
+    ("0.3.0", &[V0_3_0]),
 ];
 /// The fields of `INFO` by which records know their server. In a fixture, `$NAME` stands for the value.
 const SERVER_IDS: [&str; 2] = ["run_id", "master_replid"];
@@ -99,7 +99,7 @@ impl Fixture {
     fn assert_upgrades(&self) {
         assert!(self.term > FAR_FUTURE_TERM);
         let mut rollout = self.restored(&self.released);
-        rollout.lead(Present);
+        rollout.lead(Current);
         let [began, elected] =
             ["listening", "elected"].map(|line| logged_us(&rollout.leader().wait_for_log(line)[0]));
         let waited = Duration::from_micros(elected.abs_diff(began));
@@ -109,7 +109,7 @@ impl Fixture {
 
         let mut rollout = self.restored(&self.held);
         let until = boot_time() + TTL;
-        rollout.start(Present);
+        rollout.start(Current);
         rollout.await_successor(until);
         assert_converted(&rollout);
         rollout.end_all();
@@ -126,7 +126,7 @@ fn upgrade_from_stored_fixtures_succeeds() {
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrade_from_fresh_fixtures_since_1723ee8_succeeds() {
+fn upgrade_from_fresh_fixtures_since_v0_1_0_pre1_succeeds() {
     for (name, programs) in WRITERS {
         let Some(fixture) = Fixture::written_by(programs) else { return };
         fixture.assert_upgrades();

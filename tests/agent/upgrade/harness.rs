@@ -22,19 +22,16 @@ pub const FORMAT_1_RECORD_KEY: &str = "quorate:{orders}:record";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Program {
-    /// Commit 1723ee8. This version only opens what it stored.
-    Format1,
-    /// Commit 8712a15. It runs next to this version, as all later ones do.
-    Format2,
-    /// Commit a473ba2.
-    Version01,
-    /// Commit fff6d756.
-    Version02,
-    /// Commit 00119d87.
-    Version03,
+    /// Version 0.1.0-pre1. The current version only opens what it stored.
+    PreRelease1,
+    /// Version 0.1.0-pre2. It runs next to the current version, as all later ones do.
+    PreRelease2,
+    V0_1_0,
+    V0_2_0,
+    V0_3_0,
     /// The last release.
     Last,
-    Present,
+    Current,
 }
 
 /// Makes one test with each release since 0.2.0, and one with each older release that is named.
@@ -51,14 +48,14 @@ macro_rules! with_releases {
 
             #[test]
             #[ignore = "needs a released program"]
-            fn of_00119d87() {
-                super::$body(Program::Version03);
+            fn v0_3_0() {
+                super::$body(Program::V0_3_0);
             }
 
             #[test]
             #[ignore = "needs a released program"]
-            fn of_fff6d756() {
-                super::$body(Program::Version02);
+            fn v0_2_0() {
+                super::$body(Program::V0_2_0);
             }
             $(
                 #[test]
@@ -73,18 +70,20 @@ macro_rules! with_releases {
 pub(super) use with_releases;
 
 /// In the order of [`Program`].
-const COMMITS: [&str; 6] = ["1723ee8", "8712a15", "a473ba2", "fff6d756", "00119d87", "a3c748b4"];
+const RELEASES: [&str; 6] = ["0.1.0-pre1", "0.1.0-pre2", "0.1.0", "0.2.0", "0.3.0", "0.4.0"];
 
 /// Built once for each machine. `None` if the repository's history is missing, as in an unpacked archive.
-pub fn released(commit: &str) -> Option<PathBuf> {
-    let [older @ .., last] = COMMITS;
+pub fn released(version: &str) -> Option<PathBuf> {
+    let [older @ .., last] = RELEASES;
     let test = std::thread::current();
+    let in_name = |version: &str| format!("v{}", version.replace(['.', '-'], "_"));
     assert!(
-        commit == last || older.iter().any(|older| test.name().unwrap().contains(older)),
-        "put {commit} into the name of this test: the Makefile knows the tests of older releases by that"
+        version == last || older.iter().any(|older| test.name().unwrap().contains(&in_name(older))),
+        "put {} into the name of this test: the Makefile knows the tests of older releases by that",
+        in_name(version)
     );
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/released.sh");
-    let built = Command::new(script).arg(commit).output().unwrap();
+    let built = Command::new(script).arg(version).output().unwrap();
     let printed = String::from_utf8_lossy(&built.stderr);
     if built.status.code() == Some(3) {
         quorate_testkit::not_tested(&format!("upgrades: {printed}"));
@@ -104,16 +103,17 @@ impl Program {
     }
 
     pub fn built(self) -> Option<&'static Path> {
-        static BUILT: [OnceLock<Option<PathBuf>>; COMMITS.len()] = [const { OnceLock::new() }; COMMITS.len()];
-        if self == Self::Present {
+        static BUILT: [OnceLock<Option<PathBuf>>; RELEASES.len()] =
+            [const { OnceLock::new() }; RELEASES.len()];
+        if self == Self::Current {
             return Some(Path::new(env!("CARGO_BIN_EXE_quorate")));
         }
-        BUILT[self as usize].get_or_init(|| released(COMMITS[self as usize])).as_deref()
+        BUILT[self as usize].get_or_init(|| released(RELEASES[self as usize])).as_deref()
     }
 
     /// This release and the present program, in both orders.
     pub fn both_orders(self) -> [[Self; 2]; 2] {
-        [[self, Self::Present], [Self::Present, self]]
+        [[self, Self::Current], [Self::Current, self]]
     }
 }
 

@@ -8,13 +8,13 @@ use quorate_testkit::sharded::{Hashing, ShardedEndpoint};
 
 use super::harness::released;
 
-const COMMIT: &str = "a473ba2";
+const RELEASE: &str = "0.1.0";
 const TTL: Duration = Duration::from_secs(2);
 
 #[test]
 #[ignore = "needs a released program"]
-fn voter_renaming_waits_for_leader_of_a473ba2() {
-    let Some(program) = released(COMMIT) else { return };
+fn voter_renaming_waits_for_leader_of_v0_1_0() {
+    let Some(program) = released(RELEASE) else { return };
     let voters = Voters::new(3);
     let mut crossed = voters.urls();
     (crossed[0].0, crossed[1].0) = ("b", "a");
@@ -34,8 +34,8 @@ fn voter_renaming_waits_for_leader_of_a473ba2() {
 
 #[test]
 #[ignore = "needs a released program"]
-fn sharded_database_locks_out_a473ba2() {
-    let Some(program) = released(COMMIT) else { return };
+fn sharded_database_locks_out_v0_1_0() {
+    let Some(program) = released(RELEASE) else { return };
     let voters = Voters::new(1);
     let endpoint = ShardedEndpoint::to(voters.servers[0].port(), Hashing::Off);
     let launch = |identity| {

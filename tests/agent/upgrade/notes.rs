@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::harness::{LONG_TTL, Program, with_releases};
 
-/// The program of commit a473ba2 keeps the first hundred requests when it writes one, and this one keeps more.
+/// Version 0.1.0 keeps the first hundred requests when it writes one, and this one keeps more.
 fn mixed_versions_share_pauses_and_history(release: Program) {
     let Some(old) = release.built() else { return };
     let new = Path::new(env!("CARGO_BIN_EXE_quorate"));
@@ -47,7 +47,7 @@ fn mixed_versions_share_pauses_and_history(release: Program) {
     }
     assert_eq!(run(new, &["resume", "--election=orders"])["leader"]["identity"], "old");
 }
-with_releases!(mixed_versions_share_pauses_and_history, of_a473ba2: Version01);
+with_releases!(mixed_versions_share_pauses_and_history, v0_1_0: V0_1_0);
 
 fn mixed_versions_switch_over_and_show_same_history(release: Program) {
     let Some(old) = release.built() else { return };

@@ -57,7 +57,7 @@ fn assert_starts_work(release: Program, deployment: &str) {
         .start();
     agent.wait_for_log("command started");
     let only_opens_port = options.contains(&r#"--other-container-probe={"tcpSocket":{"port":81}}"#);
-    assert_eq!(only_opens_port, release == Program::Version02, "{options:?}");
+    assert_eq!(only_opens_port, release == Program::V0_2_0, "{options:?}");
 }
 
 fn old_version_runs_injected_manifest_with_newer_probe_fields(release: Program) {
@@ -103,8 +103,8 @@ with_releases!(manifests_for_pinned_image_are_unchanged);
 
 #[test]
 #[ignore = "needs a released program"]
-fn injection_at_zero_replicas_is_compatible_with_00119d87() {
-    let Some(old) = released("00119d87") else { return };
+fn injection_at_zero_replicas_is_compatible_with_v0_3_0() {
+    let Some(old) = released("0.3.0") else { return };
     let new = quorate_testkit::program();
     let run = |program: &Path, flags: &[&str], object: &Value| -> Value {
         with_file(program, flags, &object.to_string()).parse().unwrap()

@@ -1,4 +1,4 @@
-//! Releases under Sentinel. That of commit a473ba2 neither stores which server its Sentinels name, nor discovers any.
+//! Releases under Sentinel. Version 0.1.0 neither stores which server its Sentinels name, nor discovers any.
 
 use quorate_testkit::candidate::{Launch, eventually, memory_field};
 use quorate_testkit::onlookers::LeaderSampler;
@@ -6,7 +6,7 @@ use quorate_testkit::{Sentinels, Version};
 
 use super::harness::{Program, TTL, with_releases};
 
-with_releases!(mixed_versions_share_data_and_survive_manual_sentinel_failover, of_a473ba2: Version01);
+with_releases!(mixed_versions_share_data_and_survive_manual_sentinel_failover, v0_1_0: V0_1_0);
 
 fn mixed_versions_share_data_and_survive_manual_sentinel_failover(release: Program) {
     let Some(program) = release.built() else { return };

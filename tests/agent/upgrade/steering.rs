@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, log_lines};
 use quorate_testkit::process;
 
-use crate::upgrade::harness::Program::Present;
+use crate::upgrade::harness::Program::Current;
 use crate::upgrade::harness::{Program, Rollout, TTL, with_releases};
 
 fn switchover_and_pause_work_across_versions(release: Program) {
@@ -17,7 +17,7 @@ fn switchover_and_pause_work_across_versions(release: Program) {
         rollout.voters.warm_up(TTL);
         rollout.lead(first);
         rollout.start(second);
-        for (program, next) in [(Present, 1), (release, 0), (release, 1), (Present, 0)] {
+        for (program, next) in [(Current, 1), (release, 0), (release, 1), (Current, 0)] {
             let to = format!("--to={}", rollout.agents[next].identity);
             eventually("it is able", || {
                 rollout.command(program, &["switchover", "--dry-run", &to]).0 == Some(0)
@@ -33,7 +33,7 @@ fn switchover_and_pause_work_across_versions(release: Program) {
         }
     }
 }
-with_releases!(switchover_and_pause_work_across_versions, of_8712a15: Format2);
+with_releases!(switchover_and_pause_work_across_versions, v0_1_0_pre2: PreRelease2);
 
 fn led(agent: &Agent) -> usize {
     agent.status()["elections"].as_array().unwrap().iter().filter(|one| one["role"] == "leader").count()
@@ -74,11 +74,11 @@ fn shares_and_pauses_a_set(first: Program, second: Program) {
 }
 
 fn current_version_joins_set_of_old_version(release: Program) {
-    shares_and_pauses_a_set(release, Present);
+    shares_and_pauses_a_set(release, Current);
 }
-with_releases!(current_version_joins_set_of_old_version, of_8712a15: Format2);
+with_releases!(current_version_joins_set_of_old_version, v0_1_0_pre2: PreRelease2);
 
 fn old_version_joins_set_of_current_version(release: Program) {
-    shares_and_pauses_a_set(Present, release);
+    shares_and_pauses_a_set(Current, release);
 }
-with_releases!(old_version_joins_set_of_current_version, of_8712a15: Format2);
+with_releases!(old_version_joins_set_of_current_version, v0_1_0_pre2: PreRelease2);

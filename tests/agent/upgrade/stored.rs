@@ -3,7 +3,7 @@
 use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{boot_time, eventually, memory_field, record, since};
 
-use crate::upgrade::harness::Program::{Format1, Format2, Last, Present, Version02, Version03};
+use crate::upgrade::harness::Program::{Current, Last, PreRelease1, PreRelease2, V0_2_0, V0_3_0};
 use crate::upgrade::harness::{FORMAT_1_RECORD_KEY, LONG_TTL, MEMORY_KEY, Program, Rollout, TTL};
 
 /// A term of the year 2100: no clock leads to a larger one.
@@ -13,7 +13,7 @@ pub const FAR_FUTURE_TERM: u64 = 4_102_444_800_000;
 pub fn lead_in_sequence(rollout: &mut Rollout, programs: &[Program]) {
     rollout.lead(programs[0]);
     rollout.end_all();
-    if programs[0] == Format1 {
+    if programs[0] == PreRelease1 {
         rollout.redis(&["HSET", FORMAT_1_RECORD_KEY, "term", &FAR_FUTURE_TERM.to_string()]);
     } else {
         rollout.redis(&["HSET", MEMORY_KEY, ":floor", &FAR_FUTURE_TERM.to_string()]);
@@ -24,7 +24,7 @@ pub fn lead_in_sequence(rollout: &mut Rollout, programs: &[Program]) {
         rollout.lead(program);
     }
     assert!(rollout.terms.last() > Some(&FAR_FUTURE_TERM), "{:?}", rollout.terms);
-    assert_eq!(rollout.records_of_format_1(), if programs[0] == Format1 { 3 } else { 0 });
+    assert_eq!(rollout.records_of_format_1(), if programs[0] == PreRelease1 { 3 } else { 0 });
 }
 
 pub fn assert_converted(rollout: &Rollout) {
@@ -44,11 +44,11 @@ fn assert_upgrades_after_clean_exit(programs: &[Program]) {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     lead_in_sequence(&mut rollout, programs);
     rollout.end_all();
-    rollout.lead(Present);
+    rollout.lead(Current);
     assert_converted(&rollout);
     rollout.end_all();
     // The way back. A program of format 1 has none.
-    rollout.lead(if programs[0] == Format1 { Format2 } else { programs[0] });
+    rollout.lead(if programs[0] == PreRelease1 { PreRelease2 } else { programs[0] });
     rollout.end_all();
 }
 
@@ -58,7 +58,7 @@ fn assert_upgrades_after_crash(programs: &[Program]) {
     let until = rollout.crash();
     // The records alone must keep the successor waiting.
     rollout.redis(&["DEL", "quorate:{orders}:lease"]);
-    rollout.start(Present);
+    rollout.start(Current);
     rollout.await_successor(until);
     assert_converted(&rollout);
     rollout.end_all();
@@ -66,62 +66,62 @@ fn assert_upgrades_after_crash(programs: &[Program]) {
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrades_from_1723ee8_after_clean_exit() {
-    assert_upgrades_after_clean_exit(&[Format1]);
+fn upgrades_from_v0_1_0_pre1_after_clean_exit() {
+    assert_upgrades_after_clean_exit(&[PreRelease1]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrades_from_1723ee8_after_crash() {
-    assert_upgrades_after_crash(&[Format1]);
+fn upgrades_from_v0_1_0_pre1_after_crash() {
+    assert_upgrades_after_crash(&[PreRelease1]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrades_from_8712a15_after_clean_exit() {
-    assert_upgrades_after_clean_exit(&[Format2]);
+fn upgrades_from_v0_1_0_pre2_after_clean_exit() {
+    assert_upgrades_after_clean_exit(&[PreRelease2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrades_from_8712a15_after_crash() {
-    assert_upgrades_after_crash(&[Format2]);
+fn upgrades_from_v0_1_0_pre2_after_crash() {
+    assert_upgrades_after_crash(&[PreRelease2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrades_from_8712a15_format_1_after_clean_exit() {
-    assert_upgrades_after_clean_exit(&[Format1, Format2]);
+fn upgrades_from_v0_1_0_pre2_format_1_after_clean_exit() {
+    assert_upgrades_after_clean_exit(&[PreRelease1, PreRelease2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrades_from_8712a15_format_1_after_crash() {
-    assert_upgrades_after_crash(&[Format1, Format2]);
+fn upgrades_from_v0_1_0_pre2_format_1_after_crash() {
+    assert_upgrades_after_crash(&[PreRelease1, PreRelease2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrades_from_fff6d756_after_clean_exit() {
-    assert_upgrades_after_clean_exit(&[Version02]);
+fn upgrades_from_v0_2_0_after_clean_exit() {
+    assert_upgrades_after_clean_exit(&[V0_2_0]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrades_from_fff6d756_after_crash() {
-    assert_upgrades_after_crash(&[Version02]);
+fn upgrades_from_v0_2_0_after_crash() {
+    assert_upgrades_after_crash(&[V0_2_0]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrades_from_00119d87_after_clean_exit() {
-    assert_upgrades_after_clean_exit(&[Version03]);
+fn upgrades_from_v0_3_0_after_clean_exit() {
+    assert_upgrades_after_clean_exit(&[V0_3_0]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrades_from_00119d87_after_crash() {
-    assert_upgrades_after_crash(&[Version03]);
+fn upgrades_from_v0_3_0_after_crash() {
+    assert_upgrades_after_crash(&[V0_3_0]);
 }
 
 #[test]
@@ -139,25 +139,25 @@ fn upgrades_from_last_release_after_crash() {
 /// The memory is new, but the record is not.
 #[test]
 #[ignore = "needs a released program"]
-fn lease_released_by_1723ee8_is_free_immediately() {
+fn lease_released_by_v0_1_0_pre1_is_free_immediately() {
     let Some(mut rollout) = Rollout::new(LONG_TTL) else { return };
-    rollout.lead(Format1);
+    rollout.lead(PreRelease1);
     rollout.end_all();
     let job = ["exec", "--listen=127.0.0.1:0", "--acquire-timeout=5s", "--on-exit=exit", "--", "true"];
     let launched = boot_time();
-    let (code, printed) = rollout.command(Present, &job);
+    let (code, printed) = rollout.command(Current, &job);
     assert_eq!(code, Some(0), "{printed}");
     assert!(since(launched) < LONG_TTL, "{printed}");
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn upgrades_from_1723ee8_after_voter_restart() {
+fn upgrades_from_v0_1_0_pre1_after_voter_restart() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
-    lead_in_sequence(&mut rollout, &[Format1]);
+    lead_in_sequence(&mut rollout, &[PreRelease1]);
     let until = rollout.crash();
     rollout.voters.servers[1].restart(RestartData::Saved).unwrap();
-    rollout.start(Present);
+    rollout.start(Current);
     rollout.await_successor(until);
     assert_converted(&rollout);
     rollout.end_all();

@@ -46,7 +46,7 @@ fn trials_and_verdicts_work_across_versions(release: Program) {
     let broken =
         start_until_readyz_contains(crashing(&voters, 0), "did not stay ready in 1 try (exit code 1)");
     // Two minutes and the probe's timeout. Without the leader's start time it is four times as long, as in a third trial.
-    let timeout_s = if release == Program::Version02 { 4 * 140 } else { 140 };
+    let timeout_s = if release == Program::V0_2_0 { 4 * 140 } else { 140 };
     assert_eq!(broken.wait_for_log("asking the leader to hand over")[0]["timeout_s"], timeout_s);
     eventually("the released one leads again, and reads the verdict", || {
         old.leads() && old.status()["candidates"][0]["revision"]["standing"] == "failed"
@@ -56,7 +56,7 @@ fn trials_and_verdicts_work_across_versions(release: Program) {
     let new = start_proven(good(&voters, "new"));
     old.terminate();
     let term = new.term();
-    let verdict = if release == Program::Version02 { "is not proven after" } else { "did not stay ready" };
+    let verdict = if release == Program::V0_2_0 { "is not proven after" } else { "did not stay ready" };
     let broken = start_until_readyz_contains(crashing(&voters, 1).with_program(program), verdict);
     eventually("the present one leads again", || new.term() > term);
     broken.terminate();

@@ -41,12 +41,12 @@ fn used_by(program: Program, version: Version) -> VoterFixture {
 
 on_every_server! {
     #[ignore = "needs a released program"]
-    async fn emptied_server_of_1723ee8_or_8712a15_counts_as_used(version) {
+    async fn emptied_server_of_v0_1_0_pre1_or_v0_1_0_pre2_counts_as_used(version) {
         if !Program::releases_available() {
             return;
         }
         assert_eq!(is_unused(&VoterFixture::new(version)).await, Some(true));
-        for program in [Program::Format1, Program::Format2] {
+        for program in [Program::PreRelease1, Program::PreRelease2] {
             let rig = used_by(program, version);
             assert_eq!(is_unused(&rig).await, Some(false), "{program:?}");
             // On Redis 6.2 the statistics alone may have given that result.

@@ -12,12 +12,12 @@ use serde_json::{Value, json};
 use super::harness::{LONG_TTL, Program, released, with_releases};
 use crate::verify::{assert_takes_over_by_release, promised_end};
 
-const COMMIT: &str = "a473ba2";
+const RELEASE: &str = "0.1.0";
 
 #[test]
 #[ignore = "needs a released program"]
-fn leader_of_a473ba2_yields_for_trial_and_recovers_lease() {
-    let Some(program) = released(COMMIT) else { return };
+fn leader_of_v0_1_0_yields_for_trial_and_recovers_lease() {
+    let Some(program) = released(RELEASE) else { return };
     let voters = Voters::warmed_up(3, LONG_TTL);
     let pod = |name: &str, options: &[&str]| {
         let launch =
@@ -52,7 +52,7 @@ fn old_version_standby_waits_for_verify_promise(release: Program) {
     leader.signal(Signal::SIGTERM);
     assert_takes_over_by_release(&standby, end);
 }
-with_releases!(old_version_standby_waits_for_verify_promise, of_a473ba2: Version01);
+with_releases!(old_version_standby_waits_for_verify_promise, v0_1_0: V0_1_0);
 
 /// One workload of each kind, with probes and hooks.
 pub fn workloads() -> String {
@@ -78,8 +78,8 @@ pub fn workloads() -> String {
 
 #[test]
 #[ignore = "needs a released program"]
-fn manifests_of_a473ba2_are_reproduced_upgraded_and_removed() {
-    let Some(former) = released(COMMIT) else { return };
+fn manifests_of_v0_1_0_are_reproduced_upgraded_and_removed() {
+    let Some(former) = released(RELEASE) else { return };
     let present = quorate_testkit::program();
     let file = tempfile::NamedTempFile::new().unwrap();
     let inject = |program: &Path, manifests: &str, flags: &[&str]| {

@@ -52,7 +52,7 @@ pub const HOLDER_JSON: &str = r#"{"identity":"tester"}"#;
 /// As in docs/operate/redis.md. Redis 6.2 refuses it without `resetchannels`, because its users begin with all channels.
 pub const ACL_RULES: &str = "~quorate:* resetchannels &quorate:* +evalsha +script|load +hget +hmget +hset +hdel +hscan +persist \
                           +set +get +del +pttl +pexpire +time +info +publish +subscribe +unsubscribe +ping +hello +select";
-/// As documented at commit 1723ee8. It has to keep working.
+/// As documented at version 0.1.0-pre1. It has to keep working.
 pub const LEGACY_ACL_RULES: &str = "~quorate:* resetchannels &quorate:* +eval +evalsha +script|load +hget +hmget +hset \
                                  +hincrby +persist +set +get +del +pttl +pexpire +time +info +publish +subscribe \
                                  +unsubscribe +ping +hello";
