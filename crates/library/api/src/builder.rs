@@ -267,7 +267,6 @@ impl ElectionBuilder {
         }
     }
 
-    /// The validated settings of a lock.
     pub(super) fn lock_settings(&self, voters: &Voters) -> Result<driver::ElectionSettings, Error> {
         self.settings(voters, &self.election, LeasePolicy::Lock)
     }

@@ -57,7 +57,6 @@ pub(super) struct SharedElection {
     pub(super) ended: Arc<OnceLock<String>>,
     pub(super) shutdown: CancellationToken,
     node: Node,
-    /// The runtime on which the election's task runs.
     pub(super) runtime: Handle,
     /// How long a campaign that does not wait for the lease may wait for the voters' responses.
     pub(super) try_timeout: Duration,

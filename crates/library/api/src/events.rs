@@ -14,7 +14,7 @@ use serde::Serialize;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, watch};
 
-/// A stream of the events of an election or a set. The agent serves the same events on `/watch`.
+/// A stream of the events of an election or a set. The program `quorate` serves the same events on `/watch`.
 ///
 /// Read the events with [`next`](Self::next), or as a `Stream` of the crate `futures`.
 ///
@@ -39,7 +39,7 @@ pub struct Event {
     pub kind: EventKind,
     /// The term of the leadership that the event concerns.
     pub term: Option<Term>,
-    /// The reason for the event, as the agent's `/watch` endpoint names it, such as `expired` or `resigned`.
+    /// The reason for the event, as the HTTP endpoint `/watch` names it, such as `expired` or `resigned`.
     pub reason: Option<&'static str>,
     /// Who leads now, as far as this candidate knows.
     pub leader: Option<Leader>,

@@ -38,7 +38,7 @@ pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
 }
 
 /// The address to advertise. If no port is configured, the address has the port that was actually bound,
-/// because another agent may occupy the default port.
+/// because another process may occupy the default port.
 fn advertised_address(advertise: &Advertise, port: u16, is_listen_given: bool) -> String {
     let address = advertise.address(port);
     match address.strip_suffix(&format!(":{DEFAULT_PORT}")) {

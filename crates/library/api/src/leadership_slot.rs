@@ -17,7 +17,6 @@ use super::deadline::wait_until;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SlotState {
-    /// The candidate has no leadership.
     Vacant,
     /// The candidate was elected, but `campaign` has not returned the leadership yet.
     Elected(Term),

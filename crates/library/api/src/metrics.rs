@@ -1,4 +1,4 @@
-//! Prometheus metrics for a program's elections, with the same series as the agent.
+//! Prometheus metrics for a program's elections, with the same series as the program `quorate`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,7 +15,8 @@ use super::voters::Voters;
 /// The largest set in which each election gets its own metric series. The key `metrics.ownSeries` has the same default.
 const MAX_ELECTIONS_WITH_OWN_SERIES: usize = 100;
 
-/// Prometheus metrics of any number of elections and sets: the series of the agent's `/metrics`.
+/// Prometheus metrics of any number of elections and sets: the series that the program `quorate` serves on
+/// `/metrics`.
 ///
 /// Register each election or set with [`ElectionBuilder::metrics`](crate::ElectionBuilder::metrics). The
 /// label `election` has the name of the election, or [of the set](crate::ElectionsBuilder::name). Candidates

@@ -35,7 +35,6 @@ pub struct Voters {
     pub(super) admission: Admission,
     /// The locks that this program holds at these voters.
     pub(super) held: Arc<HeldLocks>,
-    /// The local queues of the program's tasks that wait for locks.
     pub(super) local_queues: Arc<LocalQueues>,
     /// The names that running `lock_all` calls watch before taking them.
     pub(super) watched: Arc<WatchedNames>,

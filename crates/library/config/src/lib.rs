@@ -142,14 +142,14 @@ pub struct MetricsConfig {
     pub own_series: usize,
 }
 
-/// The settings by which a command finds and recognises the agent on this host.
+/// The settings by which a command finds and recognises the `quorate` process on this host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LocalAgentConfig {
-    /// The settings of the agent's HTTP API.
+    /// The settings of the process's HTTP API.
     pub http: Http,
-    /// The agent's elections, if the configuration names any.
+    /// The process's elections, if the configuration names any.
     pub elections: BTreeSet<String>,
-    /// The agent's identity, if the configuration sets one.
+    /// The process's identity, if the configuration sets one.
     pub identity: Option<String>,
 }
 
@@ -238,7 +238,7 @@ pub fn load_with(
     }
 }
 
-/// Loads only the keys that identify the agent on this host, from all sources. Other keys are not validated.
+/// Loads only the keys that identify the `quorate` process on this host, from all sources. Other keys are not validated.
 ///
 /// # Errors
 ///
@@ -247,7 +247,7 @@ pub fn load_local_agent(flags: &Flags, environment: &Environment) -> Result<Loca
     let mut values = Values::default();
     let mut problems = Problems::default();
     read_file(flags, environment, &mut values, &mut problems)?;
-    // Discard the warnings, because the running agent has already logged them.
+    // Discard the warnings, because the running process has already logged them.
     let mut ignored = environment::read(environment, &mut values, &mut problems);
     read_flags(flags, &mut values);
     let mut validator = Validator::new(&values, &mut problems);

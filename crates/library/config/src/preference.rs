@@ -39,7 +39,6 @@ pub(super) fn failback(validator: &mut Validator<'_>) -> Option<Duration> {
     after
 }
 
-/// Formats a failback delay as the value of the key `failback`.
 pub(super) fn format_failback(after: Duration) -> String {
     format!("{AFTER}{}", duration::format(after))
 }

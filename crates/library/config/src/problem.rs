@@ -9,7 +9,6 @@ use super::keys;
 use super::masking::masked;
 use super::values::Values;
 
-/// The longest value in a message, in characters.
 const MAX_PRINTED_VALUE_CHARS: usize = 100;
 /// The most problems to print. Further problems are only counted, because a file may have a million.
 const MAX_PRINTED_PROBLEMS: usize = 20;

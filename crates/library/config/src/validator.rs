@@ -103,7 +103,6 @@ impl<'a> Validator<'a> {
         None
     }
 
-    /// Reads `key` as `true` or `false`.
     pub(super) fn boolean(&mut self, key: &str, default: bool) -> Option<bool> {
         self.one_of(key, default, &[("true", true), ("false", false)])
     }

@@ -48,12 +48,10 @@ pub(crate) struct Values {
 }
 
 impl Values {
-    /// Adds or replaces the text of a key.
     pub(crate) fn set(&mut self, path: &'static str, value: impl Into<String>, origin: Origin) {
         self.entries.insert(path, SourcedValue { value: value.into(), origin });
     }
 
-    /// The text of a key, if there is one.
     pub(crate) fn get(&self, path: &str) -> Option<&SourcedValue> {
         self.entries.get(path)
     }
@@ -83,7 +81,6 @@ impl Values {
 }
 
 impl RawVoter {
-    /// The text of one of the voter's keys.
     pub(crate) fn get(&self, key: &str) -> Option<&str> {
         self.entries.get(key).map(|entry| entry.value.as_str())
     }

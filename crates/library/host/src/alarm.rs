@@ -3,7 +3,7 @@
 //! tokio's timers stop while the host is suspended and count whole milliseconds, but the protocol needs delays of a few
 //! hundred microseconds. Waking early or twice is harmless here. The task that waits measures how late it wakes.
 //!
-//! All alarms of a runtime share one timer, because a process may have as many alarms as elections.
+//! All deadline timers of a runtime share one system timer, because a process may have one for each election.
 
 #[cfg(target_os = "linux")]
 mod kernel_timer;
@@ -40,7 +40,7 @@ struct Armed {
 }
 
 impl DeadlineTimer {
-    /// Creates an alarm that is not armed. Create it within the tokio runtime that will wait for it.
+    /// Creates a timer that is not armed. Create it within the tokio runtime that will wait for it.
     ///
     /// # Errors
     ///
@@ -49,7 +49,7 @@ impl DeadlineTimer {
         Ok(Self { timer_queue: TimerQueue::for_current_runtime(Timer::new)?, armed: None })
     }
 
-    /// For tests: an alarm on the timer of macOS. If it is a runtime's first alarm, later alarms share that timer.
+    /// For tests: uses the system timer of macOS. If this is a runtime's first deadline timer, later ones do so too.
     ///
     /// # Errors
     ///
@@ -59,13 +59,13 @@ impl DeadlineTimer {
     }
 
     /// Waits until the boot clock or the raw clock reaches `instant`, ignoring a clock that had already reached
-    /// it at `now`. Dropping the future and calling this again with the same instant does not move the alarm.
+    /// it at `now`. Dropping the future and calling this again with the same instant does not move the deadline.
     ///
     /// # Errors
     ///
     /// The kernel refuses the timer.
     pub async fn wait(&mut self, instant: Moment, now: Moment) -> io::Result<()> {
-        // An overdue alarm is not armed again, or a steady stream of other events could postpone it for ever.
+        // An overdue timer is not armed again, or a steady stream of other events could postpone it for ever.
         let is_overdue = |armed: &Armed| armed.instant.latest(instant).is_at_or_before(now);
         if self.armed.as_ref().is_some_and(|armed| armed.instant != instant && !is_overdue(armed)) {
             self.disarm();
@@ -75,7 +75,7 @@ impl DeadlineTimer {
         Ok(())
     }
 
-    /// Polls whether the alarm has fired. Locks the shared timer queue only to add the alarm, and when the alarm is due.
+    /// Polls whether the timer has fired. Locks the shared timer queue only to add the timer, and when the timer is due.
     fn poll_fired(&mut self, instant: Moment, now: Moment, waker: &Waker) -> Poll<io::Result<()>> {
         let boot_ns = match &self.armed {
             Some(armed) if self.timer_queue.has_fired(armed.timer_key) => return Poll::Ready(Ok(())),
@@ -102,7 +102,7 @@ impl Drop for DeadlineTimer {
     }
 }
 
-/// The time at which an alarm for `instant` fires, if it is set at `now`.
+/// The time at which a timer for `instant` fires, if it is set at `now`.
 #[must_use]
 pub fn wake_time(instant: Moment, now: Moment) -> Moment {
     now.plus(sleep_duration(instant, now))
@@ -158,7 +158,7 @@ mod tests {
         let start = clock::now().at;
         let wait = |ms: u64| async move {
             let mut alarm = DeadlineTimer::new().unwrap();
-            // An alarm that was armed for another instant before does not ring then.
+            // A timer that was armed for another instant before does not fire then.
             let earlier = alarm.wait(start.plus(Duration::from_millis(3)), start);
             let _ = tokio::time::timeout(Duration::ZERO, earlier).await;
             alarm.wait(start.plus(Duration::from_millis(ms)), start).await.unwrap();

@@ -68,7 +68,6 @@ impl Ledger {
         self.entries[voter] = Some(Entry { sent, taken });
     }
 
-    /// Records that the voter acknowledged a confirm.
     pub(super) fn record_confirmed(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
         if self.is_outdated(voter, sent) {
             return;

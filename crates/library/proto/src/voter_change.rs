@@ -86,7 +86,6 @@ pub struct VoterChange {
     list: VoterList,
     step: ChangeStep,
     obstacles: Vec<Option<ChangeObstacle>>,
-    /// The voters that have completed the current step.
     completed_voters: VoterSet,
     /// What each voter showed when it passed a step.
     observed: Vec<Option<Observation>>,

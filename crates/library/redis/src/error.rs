@@ -245,12 +245,10 @@ impl VoterError {
         self.remedy.is_some()
     }
 
-    /// Replaces the kind's default remedy.
     pub(super) fn with_remedy(self, remedy: &str) -> Self {
         Self { remedy: Some(remedy.to_owned()), ..self }
     }
 
-    /// Appends a detail to the error.
     pub(super) fn and(self, more: &str) -> Self {
         let detail =
             if self.detail.is_empty() { more.to_owned() } else { format!("{}; {more}", self.detail) };

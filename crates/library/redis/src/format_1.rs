@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::admin::Owner;
 use super::{Survey, SurveyedKey, SurveyedRecord};
 
-/// The key suffix of an election's record in the old storage format 1.
 pub(super) const KEY_SUFFIX: &str = "record";
 
 /// The election records in the old storage format 1 that were found at a voter.

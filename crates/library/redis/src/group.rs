@@ -84,7 +84,6 @@ enum WitnessSource {
     Discovered(Box<Discovered>),
 }
 
-/// The response or error of one Sentinel or cluster node.
 struct MemberResponse {
     address: Address,
     /// The ID of a discovered Sentinel; `None` for a Sentinel or node that the URL names.

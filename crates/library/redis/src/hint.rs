@@ -1,5 +1,5 @@
-//! A *hint*: the published message that asks candidates to reread the *notes*, the auxiliary texts that voters
-//! store, such as operators' requests (protocol.md §8).
+//! A *change notification*: the published message that asks candidates to reread the *notes*, the auxiliary
+//! texts that voters store, such as operators' requests (protocol.md §8).
 
 use super::scope::Scope;
 

@@ -75,7 +75,6 @@ impl Inspection {
     }
 }
 
-/// One inspection of one voter.
 pub(super) struct Inspector<'a> {
     pub(super) voter: &'a Voter,
     pub(super) scope: &'a Scope,

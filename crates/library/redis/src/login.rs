@@ -13,7 +13,6 @@ use super::settings::{Address, PasswordSource, Passwords, read_secret};
 use super::transport::{self, Dialer};
 use super::{VoterSettings, lock};
 
-/// How often a password file is reread.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// The delay before retrying a new password that the server has refused. The file may be updated before the
 /// server is.
@@ -99,7 +98,6 @@ impl Authenticator {
     }
 }
 
-/// Watches the password file for one connection.
 struct PasswordFileWatcher {
     voter: String,
     user: String,

@@ -55,7 +55,6 @@ pub(super) struct Login<'a> {
 pub(super) struct VoterConnection {
     connection: MultiplexedConnection,
     driver: AbortHandle,
-    /// Whether the server supports `#!lua` headers.
     supports_script_flags: bool,
     pub(super) trust: TrustServers,
     is_replica: bool,
@@ -239,7 +238,6 @@ impl VoterConnection {
         response.map_err(|error| self.mark_broken_unless_server_error(classify_error(&error), &error))
     }
 
-    /// The server's version, as the server reports it.
     pub(super) fn version(&self) -> &str {
         &self.version
     }

@@ -337,7 +337,6 @@ impl ConnectedVoter {
         new.has_subscribed.store(true, Ordering::Relaxed);
     }
 
-    /// The open connection, if there is one.
     pub(super) fn connected(&self) -> Option<Arc<VoterConnection>> {
         lock(&self.state).connected()
     }

@@ -18,7 +18,6 @@ use super::naming::InvalidText;
 use super::secret::{MASK, Secret};
 use super::settings::{Address, Credentials, Endpoint, PasswordSource, TlsSettings};
 
-/// The port of Redis, if a URL has none.
 const DEFAULT_PORT: u16 = 6379;
 /// The largest database number. Redis stores the number in a C `int`.
 const MAX_DATABASE: u32 = 2_147_483_647;

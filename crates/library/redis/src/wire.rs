@@ -37,7 +37,6 @@ impl<F: FnMut(&str)> Arguments<F> {
         }
     }
 
-    /// Adds the arguments of one request.
     pub(super) fn add(&mut self, scope: &Scope, request: &VoterRequest, who: &str) {
         self.text(name(request.operation));
         self.text(scope.keys.election());

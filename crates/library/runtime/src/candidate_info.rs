@@ -27,7 +27,7 @@ pub struct CandidateInfo {
     pub node: Option<String>,
     /// The revision of the candidate's pod, by which rollouts are told from evictions. `None` on hosts.
     pub revision: Option<String>,
-    /// The address of the candidate's agent, for display.
+    /// The address of the candidate's HTTP API, for display.
     pub address: Option<String>,
     /// The voter lists, shared with the other elections of the same `Node`.
     pub voters: Arc<VoterLists>,

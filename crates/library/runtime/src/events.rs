@@ -21,7 +21,7 @@ pub struct Leader {
     /// The node that the leader runs on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-    /// The address of the leader's agent.
+    /// The address of the leader's HTTP API.
     pub address: Option<String>,
     /// The leadership's term, which serves as a fencing token.
     pub term: Term,
@@ -82,7 +82,7 @@ pub struct HolderInfo {
     /// The node that the holder runs on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-    /// The address of the holder's agent.
+    /// The address of the holder's HTTP API.
     #[serde(default)]
     pub address: Option<String>,
     /// When the holder's attempt to be elected began, in RFC 3339 with milliseconds.

@@ -226,7 +226,6 @@ impl InFlight {
         self.voters.get(voter).map(ScopedVoter::warnings).unwrap_or_default()
     }
 
-    /// The voters that have a request in flight.
     pub(super) fn pending_voters(&self) -> VoterSet {
         self.open.iter().map(|(sent, _)| sent.voter).collect()
     }

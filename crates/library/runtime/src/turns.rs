@@ -34,7 +34,6 @@ const MAX_VISIT_INTERVAL: Duration = Duration::from_secs(2);
 const QUEUE_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long a voter's queues are avoided after a failed request, in favour of the next voter.
 const FAILURE_COOLDOWN: Duration = Duration::from_secs(10);
-/// How many recently held lock names a process remembers.
 const MAX_RECENT_NAMES: usize = 256;
 
 /// The queueing state shared by all locks of one key prefix in this process.

@@ -80,7 +80,6 @@ impl VerifyRounds {
         Self { last_request: 0, in_flight: None, inbox }
     }
 
-    /// Whether no round is under way.
     pub(super) fn is_idle(&self) -> bool {
         self.in_flight.is_none()
     }

@@ -60,7 +60,6 @@ struct VoterErrors {
     ongoing: Option<OngoingError>,
     /// The message of the ongoing error.
     text: Option<Arc<str>>,
-    /// When an error was last logged.
     logged: Option<Moment>,
 }
 

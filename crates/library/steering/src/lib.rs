@@ -6,8 +6,8 @@
 //! and a candidate without permission to read notes takes part as if there were none.
 //!
 //! A [`Node`] puts an election of the runtime together with its steering. A *handover* is any end of a
-//! leadership by a release, and a *switchover* is one to a chosen candidate. A *hint* is a Pub/Sub message
-//! that makes candidates read the notes.
+//! leadership by a release, and a *switchover* is one to a chosen candidate. A *change notification* is a
+//! Pub/Sub message that makes candidates read the notes.
 
 mod balance;
 mod bulk_read;

@@ -5,8 +5,8 @@
 //! unreachable could revive the old request. Ended requests take no room from others: voters drop the oldest of
 //! them first, and candidates go on remembering them.
 //!
-//! All elections of a key prefix share one list, except for switchovers that are *stored apart*, in a key of
-//! their election. Rollouts store their switchovers apart, because there may be hundreds at a time.
+//! All elections of a key prefix share one list, except for switchovers that are stored in a key of
+//! their election. Rollouts store their switchovers per election, because there may be hundreds at a time.
 
 mod kinds;
 pub(crate) mod known;
@@ -294,7 +294,6 @@ impl OperatorRequests {
         self.in_force(now).filter_map(|name| Some(name.split_once(' ')?.1)).collect()
     }
 
-    /// The elections for which a switchover is requested.
     pub(crate) fn switchover_elections(&self, now: Moment) -> BTreeSet<&str> {
         let mut named = self.named_elections(now);
         named.retain(|election| self.switchover(election, now).is_some());

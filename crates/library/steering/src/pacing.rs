@@ -28,7 +28,6 @@ const CHECK_GAP_PER_ELECTION: Duration = Duration::from_micros(50);
 /// A candidacy that polls for voters or other candidates spaces its reads by at least this value times the number
 /// of candidacies, up to its regular interval. That allows 5000 reads a second, a tenth of what a voter can answer.
 const READ_GAP_PER_CANDIDACY: Duration = Duration::from_micros(200);
-/// How many idle candidacies are checked per tick.
 const IDLE_CHECKS_PER_TICK: usize = 2500;
 /// Regular reads are aligned to this many instants per interval, so that candidacies that began at different
 /// times share requests.

@@ -36,7 +36,7 @@ pub struct CandidateStatus {
     pub id: String,
     /// The candidate's configured name, which operators see.
     pub identity: String,
-    /// The address of the candidate's HTTP agent.
+    /// The address of the candidate's HTTP API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
     /// The candidate's workload or namespace, unless it shares the election with others on purpose.

@@ -74,7 +74,6 @@ struct Command {
     results: WorkResults,
 }
 
-/// The work of one term.
 #[derive(Clone, Copy, Debug)]
 struct TermWork {
     term: Term,

@@ -1,4 +1,4 @@
-//! A local queue, or *room*, for the tasks and threads of one program that wait for the same lock, in the
+//! A local queue for the tasks and threads of one program that wait for the same lock, in the
 //! order of their arrival. Only the first waiter runs a candidate, and has a place in the queue at the
 //! voters. The next waiter moves up as soon as the first has the lock, so work that hangs does not block the
 //! local queue.

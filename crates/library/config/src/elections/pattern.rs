@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 
 use quorate_redis::InvalidText;
 
-/// The most digits that a number in a range may have.
 const MAX_DIGITS: usize = 9;
 
 /// A text with any number of ranges.

@@ -1,4 +1,4 @@
-//! The one timer that all alarms of a runtime share.
+//! The one system timer that all deadline timers of a runtime share.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,14 +13,14 @@ use super::timer::Timer;
 use crate::process_local::ProcessLocal;
 use crate::{clock, task};
 
-/// When an alarm fires, in nanoseconds of the boot clock, and its unique number.
+/// When a deadline timer fires, in nanoseconds of the boot clock, and its unique number.
 pub(super) type TimerKey = (u64, u64);
 
 type ByRuntime = Vec<(runtime::Id, Weak<TimerQueue>)>;
 
 static QUEUES_BY_RUNTIME: ProcessLocal<Mutex<ByRuntime>> = ProcessLocal::new(Mutex::new(Vec::new()));
 
-/// The armed alarms of one runtime. The queue is dropped with the runtime's last alarm.
+/// The armed deadline timers of one runtime. The queue is dropped with the runtime's last deadline timer.
 pub(super) struct TimerQueue {
     shared: Arc<TimerState>,
     wake_task: AbortHandle,
@@ -29,7 +29,7 @@ pub(super) struct TimerQueue {
 struct TimerState {
     timer: Timer,
     waiting: Mutex<PendingTimers>,
-    /// The boot clock time up to which alarms have fired. A later alarm can tell without a lock that it is still pending.
+    /// The boot clock time up to which deadline timers have fired. A later one can tell without a lock that it is still pending.
     fired_until: AtomicU64,
 }
 
@@ -37,7 +37,7 @@ struct TimerState {
 struct PendingTimers {
     last_number: u64,
     wakers: BTreeMap<TimerKey, Waker>,
-    /// When the timer expires, if it is armed.
+    /// When the system timer expires, if it is armed.
     armed: Option<u64>,
 }
 
@@ -65,7 +65,7 @@ impl TimerQueue {
         Ok(timer_queue)
     }
 
-    /// Adds an alarm that wakes `waker` at this time of the boot clock. Fails if the kernel refuses the timer.
+    /// Adds a deadline that wakes `waker` at this time of the boot clock. Fails if the kernel refuses the system timer.
     pub(super) fn add(&self, boot_ns: u64, waker: Waker) -> io::Result<TimerKey> {
         let mut waiting = lock(&self.shared.waiting);
         waiting.last_number += 1;
@@ -92,7 +92,7 @@ impl Drop for TimerQueue {
 }
 
 impl TimerState {
-    /// Sets the timer for the first alarm, unless the timer expires earlier anyway.
+    /// Sets the system timer for the first deadline, unless it expires earlier anyway.
     fn arm(&self, waiting: &mut PendingTimers) -> io::Result<()> {
         let Some(&(first, _)) = waiting.wakers.keys().next() else { return Ok(()) };
         if waiting.armed.is_some_and(|armed| armed <= first) {
@@ -103,7 +103,6 @@ impl TimerState {
         Ok(())
     }
 
-    /// Removes and returns the alarms that are due.
     fn take_due(&self) -> Vec<Waker> {
         let mut waiting = lock(&self.waiting);
         let now = clock::now().at.boot_ns();
@@ -119,7 +118,7 @@ impl TimerState {
     }
 }
 
-/// Wakes the tasks whose alarms are due whenever the timer expires, until the runtime shuts down.
+/// Wakes the tasks whose deadlines are due whenever the system timer expires, until the runtime shuts down.
 async fn wake_when_due(shared: Arc<TimerState>) {
     while shared.timer.expired().await.is_ok() {
         shared.take_due().into_iter().for_each(Waker::wake);

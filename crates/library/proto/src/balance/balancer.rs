@@ -40,7 +40,6 @@ const MAX_DOUBLINGS: u32 = 6;
 struct TrackedElection {
     /// Since when the balancing rule has asked this member to hand the election over.
     surplus_since: Option<Duration>,
-    /// Since when the election has had no leader.
     free_since: Option<Duration>,
     /// How often this member has campaigned in place of the assigned member, since the set's members last changed.
     adopted: u32,

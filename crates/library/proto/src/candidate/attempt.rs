@@ -44,7 +44,6 @@ pub(super) struct AttemptPlan {
     pub(super) expects_free: bool,
 }
 
-/// The state of an attempt after an event.
 #[derive(Clone, Copy, Debug)]
 #[must_use]
 pub(super) enum AttemptProgress {

@@ -10,7 +10,6 @@ use crate::time::Moment;
 const MIN_BACKOFF_ROUND_TRIPS: u32 = 8;
 /// The random part of the backoff, in round trips; doubled with each further failure in a row.
 const JITTER_ROUND_TRIPS: u32 = 4;
-/// How often the random part of the backoff is doubled at most.
 const MAX_DOUBLINGS: u32 = 6;
 /// The backoff lasts at most the TTL divided by this number, so that a split vote does not cost a whole TTL.
 const MAX_BACKOFF_TTL_DIVISOR: u32 = 8;

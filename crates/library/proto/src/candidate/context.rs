@@ -53,7 +53,6 @@ impl Context<'_> {
         self.inertness.mismatch().is_some()
     }
 
-    /// A random duration below `limit`.
     pub(super) fn random_below(&mut self, limit: Duration) -> Duration {
         Duration::from_nanos(self.randomness.bits() % nanos(limit).max(1))
     }

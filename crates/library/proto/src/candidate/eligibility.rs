@@ -20,7 +20,7 @@ pub(super) struct GrantPrecondition {
 }
 
 impl GrantPrecondition {
-    /// Creates the basis for a grant at a voter that has no lease key.
+    /// Creates the precondition for a grant at a voter that has no lease key.
     pub(super) fn of(seen: RecordVersion) -> Self {
         Self { seen, key_did_not_expire: false }
     }

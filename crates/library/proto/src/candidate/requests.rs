@@ -27,7 +27,6 @@ pub(super) enum RequestKind {
     UpdateDataAge,
 }
 
-/// A request that waits for its response.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PendingRequest {
     pub(super) voter: VoterIndex,
@@ -91,7 +90,6 @@ impl Outbox {
         recent.any(|pending| pending.voter == voter && kind(pending.kind))
     }
 
-    /// Drops requests that were sent before `instant`.
     pub(super) fn drop_sent_before(&mut self, instant: Moment) {
         while self
             .pending

@@ -51,7 +51,6 @@ const NAME_LIMIT_BYTES: usize = 40;
 /// The values of the options that are used, decoded.
 pub(super) struct Options(BTreeMap<&'static str, String>);
 
-/// How Quorate treats an option in a URL's query.
 enum OptionHandling {
     /// The option is used, under this canonical name.
     Used(&'static str),

@@ -19,7 +19,6 @@ const TOLERATED_DELAY: Duration = Duration::from_millis(5);
 /// How often the shortest round trips are forgotten and the permits are cut back to `DEFAULT_SIZE`, because a voter may have moved.
 const MEASUREMENT_PERIOD: Duration = Duration::from_secs(10);
 
-/// The response time of one request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LatencySample {
     pub(crate) voter: VoterIndex,

@@ -34,7 +34,6 @@ pub(crate) struct EventLoop<W> {
     shutdown: CancellationToken,
 }
 
-/// The release notifications of the voters.
 struct Notifications {
     queue: mpsc::Receiver<Box<Notification>>,
     filter: WakeFilter,

@@ -49,7 +49,6 @@ pub(super) struct ElectionWin {
     pub(super) term: Term,
     /// When the leadership's validity ends unless the lease is renewed.
     pub(super) until: Moment,
-    /// How long the attempt took.
     pub(super) took: Duration,
     pub(super) reason: ElectionReason,
     /// How long the election had no leader, if known.

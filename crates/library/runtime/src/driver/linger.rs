@@ -1,5 +1,5 @@
 //! Lets a lock that stops campaigning wait briefly for its last requests. These requests store how long the
-//! lock has waited (marks), let a voter rejoin, or release grants.
+//! lock has waited, let a voter rejoin, or release grants.
 
 use std::time::Duration;
 

@@ -1,8 +1,9 @@
-//! Lets leaders with healthy voters sleep from one renewal to the next. One leader, the *lookout*, polls the voters for all.
+//! Lets leaders with healthy voters sleep from one renewal to the next. One leader, the *shared poller*,
+//! polls the voters for all.
 //!
 //! Promise: a sleeping leader learns of a failed voter or a wrong clock as soon as with polls of its own. In
-//! both cases the lookout wakes all sleepers. A lookout that resigns only wakes its successor. In a process
-//! that is short of CPU time, the lookout wakes all sleepers only when it loses its leadership, as it does
+//! both cases the shared poller wakes all sleepers. If it resigns, it only wakes its successor. In a process
+//! that is short of CPU time, the shared poller wakes all sleepers only when it loses its leadership, as it does
 //! after a wrong clock (ADR 0017). To the protocol, a sleeper is a process that runs late.
 
 use std::future::poll_fn;

@@ -68,7 +68,7 @@ impl<W: Work> Driver<W> {
 
     fn can_wait(&self, woken: &WakeReason, now: Moment) -> bool {
         match woken {
-            // The leader that polls for all leaders (the lookout) also checks the clocks for them, so its polls
+            // The leader that polls for all leaders also checks the clocks for them, so its polls
             // must not wait.
             WakeReason::Timer => {
                 !self.poll_duty.is_shared_poller() && self.polls_can_wait_until(now).is_some()

@@ -51,7 +51,6 @@ impl Pacing {
         self.next = None;
     }
 
-    /// The ticket of the next renewal, if one is queued.
     pub(super) fn ticket(&self) -> Option<&Ticket> {
         self.next.as_ref().map(|next| &next.ticket)
     }

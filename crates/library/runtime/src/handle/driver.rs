@@ -92,7 +92,6 @@ impl DriverHandle {
         };
     }
 
-    /// Makes the reported cooldown end by `limit`.
     pub(crate) fn limit_cooldown(&self, limit: Moment) {
         if let CandidateActivity::Resigned(Some(end)) = &mut self.observations().activity {
             *end = end.earliest(limit);

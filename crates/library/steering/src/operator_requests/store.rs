@@ -121,7 +121,7 @@ pub(crate) fn requests_key(scope: &Scope) -> NotesKey {
     scope.notes(NotesScope::Prefix, "wishes").with_retention(Retention::Requests)
 }
 
-/// Where the switchover of a single election is [stored apart](Storage::Apart).
+/// Where the switchover of a single election is stored with [`Storage::PerElection`].
 pub(crate) fn switchover_key(scope: &Scope, election: &str) -> NotesKey {
     scope.notes_of(election, "switchover").with_retention(Retention::Requests)
 }

@@ -9,7 +9,6 @@ pub(crate) const MAX_CONCURRENT_HANDOVERS: usize = 256;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Handover {
-    /// The term that is being handed over.
     pub(crate) term: Term,
     pub(crate) began: Moment,
 }

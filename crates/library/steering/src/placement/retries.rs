@@ -7,7 +7,6 @@ use quorate_proto::Moment;
 
 /// The wait after the first try to move the work, in TTLs.
 const BASE_BACKOFF_TTLS: u32 = 6;
-/// How often the wait doubles at most.
 const MAX_DOUBLINGS: u32 = 6;
 
 #[derive(Debug, Default)]

@@ -22,7 +22,6 @@ use crate::roster::work::WorkNote;
 
 /// The backoff after a revision's first attempt, in TTLs.
 const BASE_BACKOFF_TTLS: u32 = 3;
-/// How often the backoff doubles at most, once for each further attempt.
 const MAX_DOUBLINGS: u32 = 6;
 /// How long a candidate announces a trial before requesting it, so that pods that start together see each
 /// other.
@@ -58,7 +57,6 @@ struct Presence {
     last_step: Moment,
 }
 
-/// The trials of this candidate's revision.
 #[derive(Debug)]
 pub(super) struct Trials {
     revision: Revision,

@@ -28,7 +28,6 @@ impl DueQueue {
         }
     }
 
-    /// The earliest time at which a candidacy is due.
     pub(super) fn next(&self) -> Option<Duration> {
         self.by_instant.first().map(|(instant, _)| *instant)
     }

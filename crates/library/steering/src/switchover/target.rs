@@ -67,8 +67,8 @@ pub(super) async fn probe_candidates(
         latest.learn(started_at, roster_store.announce(None, notify).quorum().await.candidates(0));
         matching.update(&listed, &latest.present(started_at).collect::<Vec<_>>());
         let now = clock::now().at;
-        // The full wait serves a candidate that gets no notifications. Cut it short if a namesake has
-        // responded, or if the silent ones were unable to lead anyway.
+        // The full wait serves a candidate that gets no notifications. Cut it short if another candidate
+        // with the same identity has responded, or if the silent ones were unable to lead anyway.
         if !matching.responding.is_empty() || matching.silent.iter().all(|one| one.unable.is_some()) {
             deadline = deadline.earliest(now.plus(max_read_time(voter_timeout).min(MAX_SHORT_WAIT)));
         }

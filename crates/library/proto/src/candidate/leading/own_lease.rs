@@ -148,7 +148,6 @@ impl OwnLease {
         cx.confirm(voter, self.ballot, self.term);
     }
 
-    /// Counts quorums by a later version of the list of voters from now on.
     pub(super) fn switch_voter_list(&mut self, list: VoterList) {
         self.ledger.switch_voter_list(list);
     }

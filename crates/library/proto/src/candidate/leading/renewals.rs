@@ -8,7 +8,6 @@ use crate::record::Ballot;
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// The schedule of renewals.
 #[derive(Debug)]
 pub(super) struct Renewals {
     next: Moment,
@@ -98,7 +97,6 @@ impl Renewals {
         }
     }
 
-    /// Repeats the voter's failed renewal.
     pub(super) fn retry(&mut self, cx: &mut Context<'_>, lease: &OwnLease, voter: VoterIndex) {
         self.unconfirmed.remove(voter);
         self.retried.insert(voter);

@@ -25,7 +25,6 @@ struct UnavailablePeriod {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum LastPollOutcome {
-    /// No poll has ended yet.
     #[default]
     NotYetPolled,
     Reachable,
@@ -33,7 +32,6 @@ enum LastPollOutcome {
     Failed,
 }
 
-/// The polls of one voter.
 #[derive(Debug, Default)]
 pub(in crate::candidate) struct Polls {
     /// When the polls under way were sent.
