@@ -287,7 +287,6 @@ impl ExecArguments {
     }
 }
 
-/// Parses `--limit`.
 fn limit(text: &str) -> Result<usize, String> {
     let limit = text.parse().ok().filter(|limit| (1..=MAX_SLOTS).contains(limit));
     limit.ok_or_else(|| format!("must be 1 to {MAX_SLOTS}: how many may run the command at a time"))

@@ -126,13 +126,11 @@ fn markdown_to_text(markdown: &str) -> String {
     text.replace('`', "")
 }
 
-/// Parses the value of a flag that is a duration.
 pub(super) fn parse_duration(text: &str) -> Result<Duration, String> {
     duration::parse(text)
         .ok_or_else(|| "must be a duration with its unit, such as 500ms, 10s or 1m30s".to_owned())
 }
 
-/// Parses a duration that must be above zero.
 pub(super) fn parse_positive_duration(text: &str) -> Result<Duration, String> {
     parse_duration(text)?.checked_sub(Duration::from_nanos(1)).ok_or("must be more than 0".to_owned())?;
     parse_duration(text)

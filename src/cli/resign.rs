@@ -1,4 +1,4 @@
-//! `quorate resign`: ask an agent to hand over, and report the next leader.
+//! `quorate resign`: ask a candidate to hand over, and report the next leader.
 
 mod host;
 
@@ -91,7 +91,7 @@ With --all it exits with 0 when nothing leads on this host any more. With --for 
 
 const WAITING_MESSAGE: &str = "no answer yet: waiting until the work has stopped and the lease is released";
 
-/// The range of `--for` that agents accept.
+/// The range of `--for` that candidates accept.
 const COOLDOWN_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
 
 fn stand_back(text: &str) -> Result<Duration, String> {
@@ -134,7 +134,7 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
         Err(error) => return Ok(output::fail(&error, Exit::Configuration)),
     };
     let is_chosen = address.is_some() || !election.is_empty() || config.is_some() && target.has_port();
-    // A user who names no agent may expect the whole host to resign, so list the remaining leaders
+    // A user who names no candidate may expect the whole host to resign, so list the remaining leaders
     // afterwards.
     let host = (!is_chosen && !stand_back.is_zero()).then(|| target.host());
     let report = match block_on(resign(target, *stand_back, |event| print_event(event, *format)))? {

@@ -80,7 +80,6 @@ Examples:
 
 Exits with 0 whether there is a leader or not, and with 69 if fewer than a quorum of voters respond.";
 
-/// Time between two polls of `--watch`.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Moves the cursor to the top left corner, and clears the screen.
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";

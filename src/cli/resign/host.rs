@@ -1,4 +1,4 @@
-//! What `quorate resign` prints about all agents of this host.
+//! What `quorate resign` prints about all candidates of this host.
 
 use std::io;
 use std::time::Duration;
@@ -29,9 +29,9 @@ pub(super) fn resign_all(host: &Host, arguments: &ResignArguments) -> anyhow::Re
     Ok(if report.left.is_empty() { Exit::Success } else { Exit::Failed })
 }
 
-/// Prints the elections that this host still leads, ignoring the agent at the address `resigned_agent`.
+/// Prints the elections that this host still leads, ignoring the candidate at the address `resigned_agent`.
 pub(super) fn print_other_leaders(host: &Host, resigned_agent: &str) -> anyhow::Result<()> {
-    // The handover has succeeded, also if the other agents cannot be listed.
+    // The handover has succeeded, also if the other candidates cannot be listed.
     if let Ok(left) = block_on(resign::survey(host, &[resigned_agent]))? {
         print_remaining_leaders(&left, "`quorate resign --all` hands over everything");
     }

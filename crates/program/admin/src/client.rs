@@ -17,7 +17,6 @@ use crate::voters::VoterClients;
 
 /// The minimum request timeout. No lease depends on these requests, so a slow voter can be given more time.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
-/// Time between two polls of the voters.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(30);
 /// How long an operation waits before it reports what it is waiting for.
 pub(crate) const REPORT_WAIT_AFTER: Duration = Duration::from_secs(2);
@@ -85,7 +84,6 @@ impl AdminClient {
         Self { election: config.election.clone(), note_store: voters.note_store(), voters }
     }
 
-    /// Polls the voters for the state of the election.
     pub(crate) async fn poll(&self) -> Report {
         Report::new(&self.election, &self.voters.poll().await)
     }

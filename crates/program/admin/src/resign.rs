@@ -1,6 +1,6 @@
-//! Asks an agent to hand over, and reports the next leader.
+//! Asks a candidate to hand over, and reports the next leader.
 //!
-//! Requests go to agents over HTTP, never to voters. An agent of another election is never asked to resign.
+//! Requests go to candidates over HTTP, never to voters. A candidate of another election is never asked to resign.
 
 mod agent;
 mod error;
@@ -25,29 +25,29 @@ pub use self::several::{Handover, SetResignReport};
 pub use self::status::SeenLeader;
 pub use self::target::{Host, ResignTarget};
 
-/// A progress event of a handover. Explanations come from the agent, and are safe to print.
+/// A progress event of a handover. Explanations come from the candidate, and are safe to print.
 #[derive(Clone, Copy, Debug)]
 pub enum ResignEvent<'a> {
-    /// The agent has not responded for some seconds. The response comes once its work has stopped.
+    /// The candidate has not responded for some seconds. The response comes once its work has stopped.
     Waiting,
-    /// The agent has asked its work to stop, and is still waiting. Holds the agent's explanation.
+    /// The candidate has asked its work to stop, and is still waiting. Holds the candidate's explanation.
     Stopping(&'a str),
-    /// The agent does not lead any more, or has ended its wait.
+    /// The candidate does not lead any more, or has ended its wait.
     Resigned {
-        /// The agent's election, unless it takes part in a set of elections.
+        /// The candidate's election, unless it takes part in a set of elections.
         election: Option<&'a str>,
-        /// The agent's description of what it has done.
+        /// The candidate's description of what it has done.
         explanation: &'a str,
     },
 }
 
-/// What an agent has released, and who leads now.
+/// What a candidate has released, and who leads now.
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
 pub enum ResignReport {
-    /// The agent takes part in a single election.
+    /// The candidate takes part in a single election.
     One(SingleResignReport),
-    /// The agent takes part in a set of elections.
+    /// The candidate takes part in a set of elections.
     Several(SetResignReport),
 }
 
@@ -61,7 +61,7 @@ impl ResignReport {
         }
     }
 
-    /// The agent's address.
+    /// The candidate's address.
     #[must_use]
     pub fn agent(&self) -> &str {
         match self {
@@ -71,19 +71,19 @@ impl ResignReport {
     }
 }
 
-/// Asks the agent to hand over, and not to campaign for the time `campaign_delay`. Waits until its work has stopped, and for
+/// Asks the candidate to hand over, and not to campaign for the time `campaign_delay`. Waits until its work has stopped, and for
 /// a short time until others lead. A time of zero only ends the wait of earlier requests.
 ///
 /// # Errors
 ///
-/// If not exactly one agent fits the target, the agent refuses, or its work does not stop.
+/// If not exactly one candidate fits the target, the candidate refuses, or its work does not stop.
 pub async fn resign(
     target: ResignTarget,
     campaign_delay: Duration,
     mut progress: impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<ResignReport, ResignError> {
     let named_elections: Vec<_> = target.named_elections.iter().cloned().collect();
-    // Read `/status` first, with a short timeout. A server that is not an agent then fails fast, not after
+    // Read `/status` first, with a short timeout. A server that is not a candidate then fails fast, not after
     // the long timeout of `/resign`.
     let found = find::find(target, !campaign_delay.is_zero()).await?;
     resign_agent(&found, &named_elections, campaign_delay, &mut progress).await

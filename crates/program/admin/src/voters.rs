@@ -1,5 +1,5 @@
 //! Sends requests to all configured voters concurrently, each with a timeout. Used by the commands that need
-//! no running agent.
+//! no running candidate.
 
 use std::cell::Cell;
 use std::sync::Arc;

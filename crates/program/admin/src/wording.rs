@@ -12,7 +12,6 @@ pub(crate) const DELETE_DATA_REMEDY: &str =
 pub(crate) const LOCK_OUT_REMEDY: &str = "take away Quorate's access to it, or turn it off if nothing else uses it \
                                    (docs/operate/redis.md#lock-out-old-candidates)";
 
-/// The maximum number of names that [`abbreviate_names`] prints.
 const MAX_LISTED_NAMES: usize = 5;
 
 /// Joins the first few names with commas, and appends the number of omitted names.

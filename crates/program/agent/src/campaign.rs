@@ -88,7 +88,7 @@ pub(crate) fn init_logging_without_safety_warnings(
     Ok((config, log_guard))
 }
 
-/// The running agent's state, from which a subcommand builds its [`AgentExtension`].
+/// The running candidate's state, from which a subcommand builds its [`AgentExtension`].
 pub struct AgentContext {
     /// The address on which HTTP listens.
     pub address: SocketAddr,
@@ -107,7 +107,7 @@ pub type CompanionTask = Pin<Box<dyn Future<Output = anyhow::Result<Exit>>>>;
 /// the command. All gates must close before the lease is released.
 pub type GateFactory<'a> = Box<dyn FnMut(LocalElection) -> anyhow::Result<Vec<Box<dyn Gate>>> + 'a>;
 
-/// What `run` or `exec` adds to the agent: the parts that start and stop with a leadership (gates), and a background task.
+/// What `run` or `exec` adds to the candidate: the parts that start and stop with a leadership (gates), and a background task.
 pub struct AgentExtension<'a> {
     /// Called once per election to create the parts that start and stop with its leadership.
     pub gate_factory: GateFactory<'a>,
@@ -117,7 +117,7 @@ pub struct AgentExtension<'a> {
     pub awaits_companion: bool,
 }
 
-/// The subcommand's options for how the agent campaigns.
+/// The subcommand's options for how the candidate campaigns.
 #[derive(Clone, Debug, Default)]
 pub struct CampaignOptions {
     /// Whether the lease behaves as an election or as a lock.
@@ -130,7 +130,7 @@ pub struct CampaignOptions {
 ///
 /// # Errors
 ///
-/// If a part of the agent cannot start or ends unexpectedly.
+/// If a part of the candidate cannot start or ends unexpectedly.
 pub(crate) fn campaign<'a>(
     config: &Config,
     port: Port,

@@ -1,4 +1,4 @@
-//! Puts `quorate exec` together: an agent whose elections run a command through the supervisor.
+//! Puts `quorate exec` together: a candidate whose elections run a command through the supervisor.
 //!
 //! [`run`] is called twice. The first process becomes the guardian (a watchdog). It runs the same command line
 //! again in a child process, the elector, which campaigns.
@@ -36,7 +36,7 @@ use crate::{AgentContext, CampaignOptions, Exit, Supervision, campaign, process_
 ///
 /// # Errors
 ///
-/// If a part of the agent or of the supervisor cannot start, or ends unexpectedly.
+/// If a part of the candidate or of the supervisor cannot start, or ends unexpectedly.
 pub fn run(loaded: LoadedConfig, settings: &ExecSettings, supervision: Supervision) -> anyhow::Result<Exit> {
     let is_election_set = loaded.config.election_set.is_some();
     if supervision.is_unguarded() {

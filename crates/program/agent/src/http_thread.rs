@@ -35,7 +35,6 @@ pub enum OnPortInUse {
     UseFreePortAndWarn,
 }
 
-/// A bound port and its address.
 pub(crate) struct Port {
     listener: TcpListener,
     pub(crate) address: SocketAddr,

@@ -4,7 +4,7 @@
 //! Promise: these objects only guide routing and inform people; mutual exclusion never depends on them. They are
 //! written after leadership has begun, and withdrawn at the soft deadline and before the lease is released; failed
 //! writes are repeated. An object of a newer term is left alone. The election waits for the API server only to
-//! close this gate, and not for long (ADR 0011).
+//! withdraw the leadership, and not for long (ADR 0011).
 //!
 //! A set of elections has only Events. Assumes that no two candidates of one election share a pod.
 

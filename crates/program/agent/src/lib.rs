@@ -1,4 +1,4 @@
-//! The agent: a process that campaigns for one election or a set, and shows the result by HTTP, metrics, a status file
+//! Assembles a process that campaigns for one election or a set, and shows the result by HTTP, metrics, a status file
 //! and Kubernetes objects.
 //!
 //! `campaign` puts these parts together, for `quorate run` ([`sidecar`]) and `quorate exec` ([`exec`]) alike.

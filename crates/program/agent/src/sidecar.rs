@@ -1,4 +1,4 @@
-//! Puts `quorate run` together: an agent next to a worker that it does not start. It may check the worker's health, and may
+//! Puts `quorate run` together: a candidate next to a worker that it does not start. It may check the worker's health, and may
 //! end itself when its lease runs out.
 
 use std::future::pending;
@@ -71,7 +71,7 @@ fn set_conflict(settings: &SidecarSettings, config: &Config) -> Option<String> {
 ///
 /// # Errors
 ///
-/// If a part of the agent cannot start, or ends unexpectedly.
+/// If a part of the candidate cannot start, or ends unexpectedly.
 pub fn run(
     loaded: LoadedConfig,
     settings: &SidecarSettings,

@@ -26,7 +26,6 @@ use tokio::sync::{broadcast, mpsc, oneshot, watch};
 
 use self::lapse::{FileState, StatusFileGate};
 
-/// The interval between attempts to write the file after a failure.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval between checks that an unchanged status file still exists.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);

@@ -30,7 +30,6 @@ impl StatusFileHandle {
         })
     }
 
-    /// The gate that writes the leadership of an election to the file.
     pub(crate) fn gate(&self, election: &str) -> Option<Box<dyn Gate>> {
         self.0.as_ref().map(|(file, _)| file.gate(election))
     }

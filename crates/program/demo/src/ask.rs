@@ -12,7 +12,6 @@ use super::times::REQUEST_TIMEOUT;
 /// The maximum response size. The largest expected response, `/status`, has about 2 KiB.
 const MAX_RESPONSE_BYTES: u64 = 64 * 1024;
 
-/// A candidate's response.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LeaderzResponse {
     pub(super) code: u16,

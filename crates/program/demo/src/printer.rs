@@ -41,7 +41,6 @@ impl Printer {
         output::print(&(text.replace(NO_BREAK_SPACE, " ") + "\n"))
     }
 
-    /// Prints the heading of a step, and its explanation.
     pub(super) fn step(&mut self, number: usize, title: &str, explanation: &str) -> io::Result<()> {
         let title = self.paint.on(&format!("{number}  {title}"), TextStyle::Bold);
         self.line(&format!("\n  {title}"))?;

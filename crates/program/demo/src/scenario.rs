@@ -290,7 +290,7 @@ fn restart_and_await_rejoin(
     Ok(back.saturating_sub(up))
 }
 
-/// Checks that the leadership goes on for [`super::times::Times::verify_throughout`]. Returns the number of "I lead"
+/// Checks that the leadership goes on for [`super::times::Times::hold`]. Returns the number of "I lead"
 /// responses, and the number of all responses.
 fn count_responses_while_leading(
     demo: &mut ScriptedDemo,

@@ -82,7 +82,6 @@ impl ScriptedDemo {
         Ok(at)
     }
 
-    /// Signals or restarts a voter.
     pub(super) fn apply_to_voter(&mut self, voter: usize, action: ProcessAction) -> Result<(), DemoError> {
         self.cluster.apply(Actor::Voter(voter), action)
     }

@@ -18,7 +18,6 @@ pub(super) const VOTER_TIMEOUT: Duration = Duration::from_millis(300);
 /// Time between two requests to one candidate's `/leaderz`: about as long as a clean handover, so that the measured
 /// time is not mostly the wait for the next request. More requests would disturb what they measure.
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(5);
-/// Time between two checks of the responses.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// How long a candidate may take from its start to being able to take part; about 30 ms on an idle machine.
 pub(super) const START_TIMEOUT: Duration = Duration::from_secs(10);

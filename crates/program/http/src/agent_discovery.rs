@@ -1,6 +1,6 @@
-//! How `quorate resign` finds the agents of this host.
+//! How `quorate resign` finds the candidates of this host.
 //!
-//! Each agent binds a socket in the abstract namespace, named after its address. The kernel shows these names
+//! Each candidate binds a socket in the abstract namespace, named after its address. The kernel shows these names
 //! to all processes in the same network namespace, and removes them with the process. Nothing is ever sent
 //! there.
 
@@ -12,18 +12,18 @@ use std::{fs, io};
 /// The kernel's list of Unix sockets.
 pub const SOCKET_TABLE: &str = "/proc/net/unix";
 
-/// Whether an agent listens on its configured port or on a fallback port.
+/// Whether a candidate listens on its configured port or on a fallback port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PortChoice {
-    /// The agent uses the default port, or the port of `http.listen`.
+    /// The candidate uses the default port, or the port of `http.listen`.
     Configured,
-    /// The default port was taken, so the agent uses a port that the kernel chose.
+    /// The default port was taken, so the candidate uses a port that the kernel chose.
     Moved,
 }
 
 impl PortChoice {
     /// The prefix of the socket's name. The prefixes differ, because `quorate resign` of earlier releases
-    /// treats every name under `quorate/` as an agent on a fallback port.
+    /// treats every name under `quorate/` as a candidate on a fallback port.
     fn prefix(self) -> &'static str {
         match self {
             Self::Configured => "quorate-configured/",
@@ -32,7 +32,7 @@ impl PortChoice {
     }
 }
 
-/// Advertises this agent's address until the returned socket is dropped. On failure, only the log has the
+/// Advertises this candidate's address until the returned socket is dropped. On failure, only the log has the
 /// address.
 #[must_use]
 pub fn advertise(address: SocketAddr, choice: PortChoice) -> Option<UnixDatagram> {
@@ -40,7 +40,7 @@ pub fn advertise(address: SocketAddr, choice: PortChoice) -> Option<UnixDatagram
     UnixDatagram::bind_addr(&name).ok()
 }
 
-/// The advertised addresses of this host's agents with the given port choice. Do not trust the result: any
+/// The advertised addresses of this host's candidates with the given port choice. Do not trust the result: any
 /// local process can advertise an address.
 ///
 /// # Errors
@@ -61,7 +61,7 @@ fn is_local_address(mut address: SocketAddr) -> bool {
     !UdpSocket::bind(address).is_err_and(|error| error.kind() == io::ErrorKind::AddrNotAvailable)
 }
 
-/// The address at which processes of this host reach an agent that listens on `bound`.
+/// The address at which processes of this host reach a candidate that listens on `bound`.
 #[must_use]
 pub fn reachable(bound: SocketAddr) -> SocketAddr {
     let ip = match bound.ip() {

@@ -1,5 +1,5 @@
 //! The program's shared HTTP code: a small client, a server with limits, and the addresses of this host's
-//! agents and of the Kubernetes API server.
+//! candidates and of the Kubernetes API server.
 //!
 //! This crate has no routes, and knows nothing about elections.
 

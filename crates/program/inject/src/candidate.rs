@@ -163,7 +163,7 @@ fn warn_of_network(pod: &Value, settings: &Settings, report: &mut Report) {
     }
 }
 
-/// Describes the voters and any key prefix, for the report and for [`InjectionRecord::describe_voters`].
+/// Describes the voters and any key prefix, for the report and for [`InjectionRecord::voters`].
 fn describe_voters(settings: &Settings) -> String {
     let voters = match &settings.voters {
         Voters::Release { name, .. } => format!("the voters of the release {name}"),

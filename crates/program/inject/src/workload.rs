@@ -111,7 +111,6 @@ impl Workload {
         }
     }
 
-    /// The workload's pod template.
     pub(crate) fn template<'a>(&self, object: &'a Value) -> &'a Value {
         self.path().iter().fold(object, |at, key| &at[key])
     }

@@ -13,7 +13,6 @@ pub(crate) struct ApiServer {
     pub(crate) client: Client,
 }
 
-/// Why a request has failed.
 #[derive(Debug)]
 pub(crate) struct ApiError {
     /// The HTTP status code, if a response arrived.

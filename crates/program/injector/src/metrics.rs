@@ -5,7 +5,6 @@ use prometheus::{IntCounterVec, IntGaugeVec, Opts, Registry, TextEncoder};
 /// The label for a pod's namespace. Prometheus already sets `namespace` to the injector's own namespace.
 const NAMESPACE: &str = "pod_namespace";
 
-/// How an admission review has ended.
 #[derive(Clone, Copy)]
 pub(crate) enum Outcome {
     Injected,

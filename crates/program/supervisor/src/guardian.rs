@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! guardian   never has threads; the entry point; forwards signals, reaps, and kills what is left when the elector ends
-//! │          or has not disarmed the fence in time
-//! └ elector  campaigns, starts and stops the work; at the fence a timer of its own kills it
+//! │          or has not disarmed the kill timer in time
+//! └ elector  campaigns, starts and stops the work; is killed if its own kill timer fires
 //!   └ work   a group of its own, killed by the kernel when the elector dies; or, if a PID namespace can be made:
 //!   └ keeper └ init (PID 1 of it) └ work     all of which the kernel kills when the elector dies
 //! ```

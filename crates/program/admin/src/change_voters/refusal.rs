@@ -51,7 +51,6 @@ pub enum ChangeError {
     System(Box<dyn Error + Send + Sync>),
 }
 
-/// Resolves and validates the voter names given to `--gone`.
 pub(super) fn resolve_gone_voters(lists: &VoterLists, names: &[String]) -> Result<VoterSet, ChangeError> {
     let list = lists.list();
     let refused = |why| Err(ChangeError::Refused(format!("nothing was changed: {why}")));

@@ -22,7 +22,6 @@ const INSPECTION_ROUND_TRIPS: u32 = 20;
 /// would wait.
 const MIN_POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The data collected from one voter.
 pub(crate) struct ExaminedVoter {
     pub(crate) name: String,
     /// The host of the voter's server; `None` for a Unix socket.
@@ -43,7 +42,6 @@ pub(crate) struct ExaminedVoter {
     pub(crate) round_trip: Option<Duration>,
     /// How long the look-up of the voter's host name took.
     pub(crate) look_up: Duration,
-    /// The user that Quorate logs in as.
     pub(crate) username: String,
     /// The key prefix with its colon.
     pub(crate) prefix: String,

@@ -1,4 +1,4 @@
-//! An HTTP client for an agent, with one connection per request, and limits on time and response size.
+//! An HTTP client for a candidate, with one connection per request, and limits on time and response size.
 
 use std::error::Error;
 use std::io::ErrorKind;
@@ -16,29 +16,28 @@ use super::error::ResignError;
 use super::status::AgentStatus;
 use crate::wording::format_error_chain;
 
-/// The timeout of `/resign`. Exceeds the time after which an agent responds that its work is still stopping.
+/// The timeout of `/resign`. Exceeds the time after which a candidate responds that its work is still stopping.
 const RESIGN_TIMEOUT: Duration = Duration::from_secs(70);
 /// The connect timeout: enough for the DNS lookup and three TCP attempts.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
-/// The timeout of `/status`. A busy agent takes seconds to write the status of 10,000 elections.
+/// The timeout of `/status`. A busy candidate takes seconds to write the status of 10,000 elections.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum response size. With names of maximum length, a status has up to 2 KiB for each of 10,000
-/// elections. A server that is not an agent may send more.
+/// elections. A server that is not a candidate may send more.
 const MAX_BODY_BYTES: usize = 32 * 1024 * 1024;
 
-/// An agent's response to a request to resign.
 pub(super) struct ResignResponse {
     pub(super) outcome: ResignOutcome,
-    /// The agent's own explanation.
+    /// The candidate's own explanation.
     pub(super) explanation: String,
-    /// The term that the agent led when it was asked.
+    /// The term that the candidate led when it was asked.
     pub(super) term: Option<u64>,
 }
 
 pub(super) enum ResignOutcome {
-    /// The agent does not lead any more.
+    /// The candidate does not lead any more.
     Done,
-    /// The agent has asked its work to stop, but the work is still running.
+    /// The candidate has asked its work to stop, but the work is still running.
     Stopping,
     Refused,
 }
@@ -61,12 +60,12 @@ impl Agent {
         Self { address, token: bearer }
     }
 
-    /// Sends `POST /resign`. `named_elections` are the elections to hand over, if the agent takes part in several;
+    /// Sends `POST /resign`. `named_elections` are the elections to hand over, if the candidate takes part in several;
     /// empty for all.
     ///
     /// # Errors
     ///
-    /// If there is no response from an agent.
+    /// If there is no response from a candidate.
     pub(super) async fn resign(
         &self,
         campaign_delay: Duration,
@@ -95,13 +94,13 @@ impl Agent {
 
     /// # Errors
     ///
-    /// If there is no response, or the response is not an agent's status.
+    /// If there is no response, or the response is not a candidate's status.
     pub(super) async fn status(&self) -> Result<AgentStatus, ResignError> {
         let AgentResponse { body, .. } = self.send_request(Method::GET, "/status", STATUS_TIMEOUT).await?;
         AgentStatus::parse(&body).ok_or_else(|| ResignError::NotAnAgent { address: self.address.clone() })
     }
 
-    /// Whether the agent's process has exited or never ran. A suspended process still accepts connections.
+    /// Whether the candidate's process has exited or never ran. A suspended process still accepts connections.
     pub(super) async fn is_gone(&self) -> bool {
         let connected = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(&self.address)).await;
         // Only these two errors show that no process listens; a lost route, for example, does not.

@@ -10,7 +10,7 @@ use quorate_http::agent_discovery::SOCKET_TABLE;
 const TOKEN_REMEDY: &str =
     "give the path of a file that holds the token of the candidate's http.resignTokenFile";
 
-/// Why the options and the configuration name no agent. No message contains the token.
+/// Why the options and the configuration name no candidate. No message contains the token.
 #[derive(Debug, thiserror::Error)]
 pub enum TargetError {
     /// The name of an election is invalid, for this reason.
@@ -19,7 +19,7 @@ pub enum TargetError {
     /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// The configured port is 0, so the agent's actual port is unknown.
+    /// The configured port is 0, so the candidate's actual port is unknown.
     #[error("http.listen has port 0, so the actual port is only in the candidate's log; give --address")]
     UnknownPort,
     /// The token file cannot be read.
@@ -35,38 +35,38 @@ pub enum TargetError {
     InvalidToken(PathBuf),
 }
 
-/// Why an agent has not resigned. Text that comes from an agent has been made safe to print.
+/// Why a candidate has not resigned. Text that comes from a candidate has been made safe to print.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the message of each variant shows what its fields mean")]
 pub enum ResignError {
     /// The address gives no HTTP response.
     #[error("no quorate process responds at {address} ({cause}); start one there, or give its --address")]
     Unreachable { address: String, cause: String },
-    /// The response to `/status` does not come from an agent.
+    /// The response to `/status` does not come from a candidate.
     #[error("the server at {address} is not a quorate process")]
     NotAnAgent { address: String },
-    /// The response to `/resign` does not come from an agent.
+    /// The response to `/resign` does not come from a candidate.
     #[error(
         "the server at {address} is not a quorate process that can resign (HTTP {code}); give the --address of one"
     )]
     CannotResign { address: String, code: u16 },
-    /// The agent does not know `forMs=0`.
+    /// The candidate does not know `forMs=0`.
     #[error(
         "the process at {address} is older than 0.5.0, and does not know --for 0; restart it to end its wait"
     )]
     CannotCancel { address: String },
-    /// The agent's elections or identity differ from the expected ones.
+    /// The candidate's elections or identity differ from the expected ones.
     #[error(
         "the process at {address} has the election {elections} and the identity {identity}, not the {criteria}, so it was not asked to resign; start the \
          right one, or give its --address, which its log has in the line \"listening\". --all asks every quorate process on this host"
     )]
     AgentMismatch { address: String, elections: String, identity: String, criteria: String },
-    /// The agent lacks one of the named elections.
+    /// The candidate lacks one of the named elections.
     #[error(
         "the process at {address} takes no part in the election {election}, so it was not asked to resign"
     )]
     UnknownElection { address: String, election: String },
-    /// More than one agent matches the target.
+    /// More than one candidate matches the target.
     #[error(
         "several quorate processes run on this host ({}); name one by {}, or give --all",
         agents.join(", "),
@@ -78,13 +78,13 @@ pub enum ResignError {
         "cannot list the quorate processes on this host: {SOCKET_TABLE}: {0}; mount /proc, or give each --address"
     )]
     AgentDiscovery(#[source] io::Error),
-    /// The agent does not accept the request.
+    /// The candidate does not accept the request.
     #[error("{address} refuses: {explanation}")]
     Refused { address: String, explanation: String },
-    /// The agent still leads after the longest time allowed for stopping work.
+    /// The candidate still leads after the longest time allowed for stopping work.
     #[error("its work has still not stopped; check its log")]
     WorkNotStopped,
-    /// The agent has stopped responding before it has shown that its work has stopped.
+    /// The candidate has stopped responding before it has shown that its work has stopped.
     #[error("the process at {address} does not answer any more, so its work may still run; check its log")]
     StoppedResponding { address: String },
     /// The caller's progress callback has failed.

@@ -1,4 +1,4 @@
-//! Finds the agent that should resign. If a host runs several agents, only one has the default port.
+//! Finds the candidate that should resign. If a host runs several candidates, only one has the default port.
 
 use std::collections::BTreeSet;
 use std::iter;
@@ -15,12 +15,12 @@ use crate::wording::abbreviate_names;
 
 pub(super) struct FoundAgent {
     pub(super) agent: Agent,
-    /// The agent's response to `/status`.
+    /// The candidate's response to `/status`.
     pub(super) status: AgentStatus,
 }
 
 impl FoundAgent {
-    /// The agent's elections and address, for messages.
+    /// The candidate's elections and address, for messages.
     pub(super) fn label(&self) -> String {
         let elections = Some(format_election_names(&self.status)).filter(|names| !names.is_empty());
         format!("{} at {}", elections.as_deref().unwrap_or("the agent"), self.agent.address)
@@ -38,14 +38,14 @@ impl AgentFilter {
 
 /// # Errors
 ///
-/// If no agent matches the target, or more than one does.
+/// If no candidate matches the target, or more than one does.
 pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<FoundAgent, ResignError> {
     let ResignTarget { agent, criteria, named_elections, may_use_fallback_port } = target;
     let expected = identify(agent, &criteria).await;
     let mut others = Vec::new();
     if may_use_fallback_port {
         others = discover(PortChoice::Moved, &criteria).await;
-        // Also try agents on explicitly configured ports: a systemd unit may set a port that the configuration file lacks.
+        // Also try candidates on explicitly configured ports: a systemd unit may set a port that the configuration file lacks.
         if expected.is_err() && others.is_empty() && !criteria.elections.is_empty() {
             others = discover(PortChoice::Configured, &criteria).await;
         }
@@ -64,7 +64,7 @@ pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<F
     }
 }
 
-/// Returns the agents of this host that advertise their address and match `criteria`.
+/// Returns the candidates of this host that advertise their address and match `criteria`.
 async fn discover(choice: PortChoice, criteria: &AgentFilter) -> Vec<FoundAgent> {
     let addresses = agent_discovery::agents(choice).unwrap_or_default();
     // Send the token only to the configured address, because any process can advertise an address.
@@ -72,7 +72,7 @@ async fn discover(choice: PortChoice, criteria: &AgentFilter) -> Vec<FoundAgent>
     join_all(requests).await.into_iter().flatten().collect()
 }
 
-/// Reads the status of an agent, and fails unless the agent matches `criteria`.
+/// Reads the status of a candidate, and fails unless the candidate matches `criteria`.
 async fn identify(agent: Agent, criteria: &AgentFilter) -> Result<FoundAgent, ResignError> {
     let status = agent.status().await?;
     if criteria.accepts(&status) {
@@ -82,7 +82,7 @@ async fn identify(agent: Agent, criteria: &AgentFilter) -> Result<FoundAgent, Re
     }
 }
 
-/// Picks the agent to ask: the only one found, or with `prefers_leader` the only leader, if all take part in the same election.
+/// Picks the candidate to ask: the only one found, or with `prefers_leader` the only leader, if all take part in the same election.
 fn choose(mut found: Vec<FoundAgent>, prefers_leader: bool) -> Result<FoundAgent, ResignError> {
     let is_one_election = found
         .iter()

@@ -1,4 +1,4 @@
-//! Asks the agent of a single election to hand over, and waits for the next leader.
+//! Asks the candidate of a single election to hand over, and waits for the next leader.
 
 use std::io;
 use std::time::Duration;
@@ -18,15 +18,15 @@ use super::waiting::{Terms, leaderless, wait_for_next_leaders, wait_until_stoppe
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SingleResignReport {
-    /// The agent's address.
+    /// The candidate's address.
     pub agent: String,
     /// The election's name.
     pub election: String,
-    /// The term that was released; null if the agent did not lead.
+    /// The term that was released; null if the candidate did not lead.
     pub released: Option<u64>,
-    /// For how long the agent does not campaign.
+    /// For how long the candidate does not campaign.
     pub stand_back_ms: u64,
-    /// The next leader; null if the agent has not seen one yet.
+    /// The next leader; null if the candidate has not seen one yet.
     pub leader: Option<SeenLeader>,
     /// The time from the request until the next leader was seen.
     pub took_ms: Option<u64>,
@@ -60,7 +60,7 @@ pub(super) async fn resign(
     }
     let leader = match term {
         Some(_) => wait_for_next_leaders(agent, &terms).await.remove(name),
-        // The agent did not lead, so there is no successor to wait for. Report the current leader.
+        // The candidate did not lead, so there is no successor to wait for. Report the current leader.
         None => agent.status().await.ok().and_then(|status| status.leader),
     };
     let took_ms = term.and(leader.as_ref()).map(|_| whole_ms(clock::now().at.observer_elapsed(requested_at)));

@@ -1,6 +1,6 @@
-//! Asks all agents of this host to hand over, and reports the agents that still lead.
+//! Asks all candidates of this host to hand over, and reports the candidates that still lead.
 //!
-//! A host is a network namespace. An agent that fails or does not respond keeps no other agent from being asked.
+//! A host is a network namespace. A candidate that fails or does not respond keeps no other candidate from being asked.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -18,57 +18,57 @@ use super::find::FoundAgent;
 use super::target::Host;
 use super::{ResignEvent, ResignReport, resign_agent};
 
-/// The handovers of all agents of a host.
+/// The handovers of all candidates of a host.
 #[derive(Debug, Serialize)]
 pub struct HostReport {
-    /// The reports of the agents that have resigned.
+    /// The reports of the candidates that have resigned.
     pub agents: Vec<ResignReport>,
-    /// The state of the host afterwards, with the agents that have not resigned.
+    /// The state of the host afterwards, with the candidates that have not resigned.
     #[serde(flatten)]
     pub left: HostSurvey,
 }
 
-/// The agents of a host that still lead, or may still lead.
+/// The candidates of a host that still lead, or may still lead.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct HostSurvey {
-    /// The agents that lead.
+    /// The candidates that lead.
     pub still_leading: Vec<StillLeading>,
-    /// The agents that did not respond, or refused.
+    /// The candidates that did not respond, or refused.
     pub failures: Vec<AgentFailure>,
 }
 
-/// An agent that leads.
+/// A candidate that leads.
 #[derive(Debug, Serialize)]
 pub struct StillLeading {
-    /// The agent's address.
+    /// The candidate's address.
     pub agent: String,
-    /// The names of the elections that the agent leads, escaped for printing.
+    /// The names of the elections that the candidate leads, escaped for printing.
     pub elections: Vec<String>,
 }
 
-/// An agent that did not respond, or refused.
+/// A candidate that did not respond, or refused.
 #[derive(Debug, Serialize)]
 pub struct AgentFailure {
-    /// The agent's address.
+    /// The candidate's address.
     pub agent: String,
     /// The error message.
     pub error: String,
 }
 
 impl HostSurvey {
-    /// Whether every agent was seen not to lead.
+    /// Whether every candidate was seen not to lead.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.still_leading.is_empty() && self.failures.is_empty()
     }
 }
 
-/// Asks every agent of the host to hand over, as [`super::resign`] does. `progress` also gets a label for the agent.
+/// Asks every candidate of the host to hand over, as [`super::resign`] does. `progress` also gets a label for the candidate.
 ///
 /// # Errors
 ///
-/// If the agents cannot be listed. Errors of individual agents are in the report.
+/// If the candidates cannot be listed. Errors of individual candidates are in the report.
 pub async fn resign_all(
     host: &Host,
     campaign_delay: Duration,
@@ -103,11 +103,11 @@ pub async fn resign_all(
     Ok(HostReport { agents, left })
 }
 
-/// Reads what the agents of the host lead, except those at the addresses `skipped`.
+/// Reads what the candidates of the host lead, except those at the addresses `skipped`.
 ///
 /// # Errors
 ///
-/// If the agents cannot be listed.
+/// If the candidates cannot be listed.
 pub async fn survey(host: &Host, skipped: &[&str]) -> Result<HostSurvey, ResignError> {
     let (found, failures) = read_agents(host, skipped).await?;
     let leading = found.into_iter().map(|FoundAgent { agent, status }| StillLeading {
@@ -144,7 +144,7 @@ async fn read_agents(
     Ok((found, failures))
 }
 
-/// Converts an error to an [`AgentFailure`]. Returns `None` if no agent is at the address, which is normal
+/// Converts an error to an [`AgentFailure`]. Returns `None` if no candidate is at the address, which is normal
 /// because a job may exit at any time.
 async fn classify_result<T>(
     agent: &Agent,

@@ -1,4 +1,4 @@
-//! Asks the agent of a set to hand over the named elections, or all.
+//! Asks the candidate of a set to hand over the named elections, or all.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -24,9 +24,9 @@ const MAX_NAMES_PER_REQUEST: usize = 20;
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SetResignReport {
-    /// The agent's address.
+    /// The candidate's address.
     pub agent: String,
-    /// The elections that the agent led.
+    /// The elections that the candidate led.
     pub elections: Vec<Handover>,
     /// The time from the request until every election had a new leader; null if an election has no leader
     /// yet.
@@ -35,14 +35,14 @@ pub struct SetResignReport {
     pub(super) leaderless: Vec<String>,
 }
 
-/// An election that the agent led.
+/// An election that the candidate led.
 #[derive(Debug, Serialize)]
 pub struct Handover {
     /// The election's name.
     pub election: String,
     /// The term that was released.
     pub released: u64,
-    /// The next leader; null if the agent has not seen one yet.
+    /// The next leader; null if the candidate has not seen one yet.
     pub leader: Option<SeenLeader>,
 }
 
@@ -90,7 +90,7 @@ pub(super) async fn resign(
     Ok(SetResignReport { agent: agent.address.clone(), elections, took_ms, leaderless })
 }
 
-/// The terms of the elections that the agent leads, limited to `named_elections` unless that is empty.
+/// The terms of the elections that the candidate leads, limited to `named_elections` unless that is empty.
 fn led_elections<'a>(status: &'a AgentStatus, named_elections: &[String]) -> Terms<'a> {
     let named_elections: BTreeSet<&str> = named_elections.iter().map(String::as_str).collect();
     let meant = status.elections().filter(|(name, _)| {

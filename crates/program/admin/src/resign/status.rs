@@ -1,4 +1,4 @@
-//! The fields of an agent's `/status` that `quorate resign` reads. The agent may run another Quorate version, so
+//! The fields of a candidate's `/status` that `quorate resign` reads. The candidate may run another Quorate version, so
 //! every field may be missing.
 
 use quorate_proto::Term;
@@ -6,7 +6,7 @@ use quorate_runtime::printable;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
-/// The status of an agent, or of one election in the status of a set.
+/// The status of a candidate, or of one election in the status of a set.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct AgentStatus {
@@ -16,13 +16,13 @@ pub(super) struct AgentStatus {
     elections: Option<Vec<AgentStatus>>,
     pub(super) identity: String,
     pub(super) ttl_ms: u64,
-    /// The agent's own term, while it leads.
+    /// The candidate's own term, while it leads.
     pub(super) term: Option<Term>,
     pub(super) leader: Option<SeenLeader>,
     pub(super) pause: Option<IgnoredAny>,
 }
 
-/// The leader that the agent has observed.
+/// The leader that the candidate has observed.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct SeenLeader {
     identity: Option<String>,
@@ -31,7 +31,7 @@ pub struct SeenLeader {
 }
 
 impl AgentStatus {
-    /// Parses a response to `/status`. Returns `None` if `body` is not an agent's status.
+    /// Parses a response to `/status`. Returns `None` if `body` is not a candidate's status.
     pub(super) fn parse(body: &str) -> Option<Self> {
         // Require a JSON object, because serde would also read the fields from an array.
         if !body.starts_with('{') {
@@ -45,7 +45,7 @@ impl AgentStatus {
         self.elections.is_some()
     }
 
-    /// The agent's one election, or all of its set, each with its name.
+    /// The candidate's one election, or all of its set, each with its name.
     pub(super) fn elections(&self) -> impl Iterator<Item = (&str, &Self)> {
         let all = self.elections.iter().flatten().chain([self]);
         all.filter_map(|status| Some((status.election.as_deref()?, status)))

@@ -1,4 +1,4 @@
-//! Selects the agent that should resign, by an explicit address or by this host's configuration.
+//! Selects the candidate that should resign, by an explicit address or by this host's configuration.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -13,27 +13,27 @@ use quorate_http::agent_discovery::reachable;
 use super::agent::Agent;
 use super::error::TargetError;
 
-/// The conditions that an agent must match. An empty field matches any agent.
+/// The conditions that a candidate must match. An empty field matches any candidate.
 pub(super) struct AgentFilter {
-    /// The agent must take part in at least one of these elections.
+    /// The candidate must take part in at least one of these elections.
     pub(super) elections: BTreeSet<String>,
     pub(super) identity: Option<String>,
 }
 
-/// The agent to ask, and the bearer token to send.
+/// The candidate to ask, and the bearer token to send.
 pub struct ResignTarget {
-    /// The agent at the expected address.
+    /// The candidate at the expected address.
     pub(super) agent: Agent,
     pub(super) criteria: AgentFilter,
     /// The elections that the command line names.
     pub(super) named_elections: BTreeSet<String>,
-    /// No port is configured, so the agent may have fallen back from the default port to a free port.
+    /// No port is configured, so the candidate may have fallen back from the default port to a free port.
     pub(super) may_use_fallback_port: bool,
 }
 
-/// All agents of this host.
+/// All candidates of this host.
 pub struct Host {
-    /// The agent at the configured address. Only this agent gets the bearer token. It is listed separately because
+    /// The candidate at the configured address. Only this candidate gets the bearer token. It is listed separately because
     /// earlier Quorate releases do not advertise a configured port.
     pub(super) configured: Option<Agent>,
 }
@@ -54,19 +54,19 @@ impl Host {
 }
 
 impl ResignTarget {
-    /// Widens a [local](Self::local) target to all agents of this host.
+    /// Widens a [local](Self::local) target to all candidates of this host.
     #[must_use]
     pub fn host(&self) -> Host {
         Host { configured: Some(self.agent.clone()) }
     }
 
-    /// Whether the command line or the configuration gives the agent's port.
+    /// Whether the command line or the configuration gives the candidate's port.
     #[must_use]
     pub fn has_port(&self) -> bool {
         !self.may_use_fallback_port
     }
 
-    /// The agent at `HOST:PORT`, which must take part in these elections. Reads no configuration.
+    /// The candidate at `HOST:PORT`, which must take part in these elections. Reads no configuration.
     ///
     /// # Errors
     ///
@@ -78,7 +78,7 @@ impl ResignTarget {
         Ok(Self { agent, criteria, named_elections, may_use_fallback_port: false })
     }
 
-    /// The agent of this host, as the configuration file and the environment describe it. `elections` and
+    /// The candidate of this host, as the configuration file and the environment describe it. `elections` and
     /// `token_file` override the configuration.
     ///
     /// # Errors
@@ -126,7 +126,7 @@ fn bearer(file: &Path) -> Result<HeaderValue, TargetError> {
     Ok(header)
 }
 
-/// Where the configured agent of this host can be reached; `None` if the kernel chooses its port.
+/// Where the configured candidate of this host can be reached; `None` if the kernel chooses its port.
 fn local_agent_address(http: &Http) -> Option<String> {
     (http.listen.port() != 0).then(|| reachable(http.listen).to_string())
 }

@@ -1,4 +1,4 @@
-//! Follows a handover by polling the agent: until its work has stopped, and until others lead.
+//! Follows a handover by polling the candidate: until its work has stopped, and until others lead.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -16,24 +16,23 @@ use super::error::ResignError;
 use super::status::{AgentStatus, SeenLeader};
 use crate::client::REPORT_WAIT_AFTER;
 
-/// Time between two polls of the agent.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// How long to wait for the next leader. The handover takes a few round trips; the agent sees its result when it next
+/// How long to wait for the next leader. The handover takes a few round trips; the candidate sees its result when it next
 /// polls the voters.
 const NEXT_LEADER_TIMEOUT: Duration = Duration::from_secs(2);
-/// The wait for the next leader is extended by `ttl / EXTRA_WAIT_TTL_DIVISOR`. In that time an agent with the default
+/// The wait for the next leader is extended by `ttl / EXTRA_WAIT_TTL_DIVISOR`. In that time a candidate with the default
 /// `timing.observeInterval` polls the voters twice.
 const EXTRA_WAIT_TTL_DIVISOR: u32 = 10;
 /// How long to wait for work to stop: the maximum `timing.drainTimeout` plus a TTL.
 const WORK_STOP_TIMEOUT: Duration = Duration::from_mins(70);
-/// Consecutive failed polls before giving up. One failed poll proves little: the agent may be busy, or about
+/// Consecutive failed polls before giving up. One failed poll proves little: the candidate may be busy, or about
 /// to close its port.
 const MAX_FAILED_POLLS: u32 = 3;
 
-/// The terms that the agent hands over, by election.
+/// The terms that the candidate hands over, by election.
 pub(super) type Terms<'a> = BTreeMap<&'a str, Term>;
 
-/// Awaits the agent's response, and sends [`ResignEvent::Waiting`] if the response is slow.
+/// Awaits the candidate's response, and sends [`ResignEvent::Waiting`] if the response is slow.
 pub(super) async fn with_progress_notice<T>(
     response: impl Future<Output = Result<T, ResignError>>,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
@@ -46,11 +45,11 @@ pub(super) async fn with_progress_notice<T>(
     response.await
 }
 
-/// Returns when the agent leads none of these terms any more, or has ended.
+/// Returns when the candidate leads none of these terms any more, or has ended.
 ///
 /// # Errors
 ///
-/// If the work does not stop within [`WORK_STOP_TIMEOUT`], or the agent runs but does not respond.
+/// If the work does not stop within [`WORK_STOP_TIMEOUT`], or the candidate runs but does not respond.
 pub(super) async fn wait_until_stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), ResignError> {
     let is_led = |(name, status): (&str, &AgentStatus)| {
         status.term.is_some() && status.term.as_ref() == terms.get(name)
@@ -70,11 +69,11 @@ pub(super) async fn wait_until_stopped(agent: &Agent, terms: &Terms<'_>) -> Resu
     timeout(WORK_STOP_TIMEOUT, polling).await.map_err(|_| ResignError::WorkNotStopped)?
 }
 
-/// Polls the agent for a limited time, and returns the successors that it has seen, by election.
+/// Polls the candidate for a limited time, and returns the successors that it has seen, by election.
 pub(super) async fn wait_for_next_leaders(agent: &Agent, terms: &Terms<'_>) -> BTreeMap<String, SeenLeader> {
     let begun = clock::now().at;
     let mut leaders = BTreeMap::new();
-    // Stop polling if the agent does not respond: it has exited at the end of its leadership.
+    // Stop polling if the candidate does not respond: it has exited at the end of its leadership.
     while let Ok(status) = agent.status().await {
         for (name, election) in status.elections() {
             let is_later = |leader: &&SeenLeader| terms.get(name).is_some_and(|&term| leader.term > term);
@@ -91,7 +90,7 @@ pub(super) async fn wait_for_next_leaders(agent: &Agent, terms: &Terms<'_>) -> B
     leaders
 }
 
-/// Those of the `names` for which the agent sees neither a leader nor a pause. Empty if the agent has exited, as a job does.
+/// Those of the `names` for which the candidate sees neither a leader nor a pause. Empty if the candidate has exited, as a job does.
 pub(super) async fn leaderless(agent: &Agent, names: BTreeSet<&str>) -> Vec<String> {
     if names.is_empty() {
         return Vec::new();

@@ -1,7 +1,7 @@
 //! Concludes from the voters' responses who leads, until when, and how many voters may fail. Pure.
 //!
-//! The report has the JSON shape of an agent's `GET /status`. Only voters are polled, so the fields of an
-//! agent (identity, role, phase, transitions) are null, and fields about the voters are added.
+//! The report has the JSON shape of a candidate's `GET /status`. Only voters are polled, so the fields of a
+//! candidate (identity, role, phase, transitions) are null, and fields about the voters are added.
 
 use std::time::Duration;
 

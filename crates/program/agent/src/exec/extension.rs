@@ -1,4 +1,4 @@
-//! What `exec` adds to the agent: a gate for each election, which starts and stops the command, and the task whose
+//! What `exec` adds to the candidate: a gate for each election, which starts and stops the command, and the task whose
 //! end decides the exit code.
 //!
 //! There are three shapes: one command for one election, one command for any of several slots, and a command for each

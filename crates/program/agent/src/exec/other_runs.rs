@@ -59,7 +59,6 @@ enum State {
 enum History {
     Read(Vec<Tenure>),
     NoQuorum,
-    /// The Redis user lacks the permission to read the history.
     Forbidden,
 }
 

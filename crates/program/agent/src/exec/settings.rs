@@ -23,9 +23,9 @@ const TRIAL_MARGIN: Duration = Duration::from_mins(2);
 pub enum CommandKind {
     /// The environment and the configuration file are meant for this command.
     Service,
-    /// A job, which may run inside a service. It leaves the service's variables, port and gates alone.
+    /// A job, which may run inside a service. It leaves the service's variables, port and publishers alone.
     Job,
-    /// The job that a pod exists for. The port and the gates are its own.
+    /// The job that a pod exists for. The port and the Kubernetes publishers are its own.
     PodJob,
 }
 

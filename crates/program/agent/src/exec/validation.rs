@@ -57,7 +57,6 @@ fn once_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static st
     is_given.into_iter().find_map(|(is_given, message)| (is_given && settings.is_once).then_some(message))
 }
 
-/// Finds an option that does not apply to a set of elections.
 fn set_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
     (config.election_set.is_some() && settings.has_acquire_timeout()).then_some(
         "--acquire-timeout: it is for one election, and several are given. A process of a set leaves the elections \
@@ -65,7 +64,6 @@ fn set_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str
     )
 }
 
-/// Finds an option that conflicts with a command that is promoted and demoted.
 fn roles_conflict(settings: &ExecSettings) -> Option<&'static str> {
     settings.roles.as_ref()?;
     let is_given = [
@@ -101,7 +99,6 @@ fn roles_conflict(settings: &ExecSettings) -> Option<&'static str> {
     is_given.into_iter().find_map(|(is_given, message)| is_given.then_some(message))
 }
 
-/// Finds an option that conflicts with `--hold-at-least` or `--hold-at-most`.
 fn hold_conflict(settings: &ExecSettings) -> Option<&'static str> {
     if settings.on_exit == OnExit::Restart && !settings.hold_at_least.is_zero() {
         return Some(
@@ -116,7 +113,6 @@ fn hold_conflict(settings: &ExecSettings) -> Option<&'static str> {
         .then_some("--hold-at-most is shorter than --hold-at-least: raise the first, or lower the second")
 }
 
-/// Finds an option that conflicts with a `--limit` above 1.
 fn slots_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
     let publishers = &config.publishers;
     let shows_leader = publishers.pod_label.is_some()

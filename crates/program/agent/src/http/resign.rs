@@ -1,6 +1,6 @@
 //! `POST /resign`: hands leadership over, and does not campaign for a while. `forMs=0` only ends that wait.
 //!
-//! Allowed clients are the processes of this host, which could also kill the agent, and any client with the
+//! Allowed clients are the processes of this host, which could also kill the candidate, and any client with the
 //! token of `http.resignTokenFile`. Browsers are refused, because any web page can make them send requests to
 //! this host without the user's knowledge. Such requests have an `Origin` header.
 
@@ -37,7 +37,6 @@ const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
 const STUCK_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The timeout for reading the token's file: the file system may hang.
 const TOKEN_READ_TIMEOUT: Duration = Duration::from_secs(5);
-/// The minimum interval between log lines about refused requests.
 const REFUSAL_LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// The prefix of a token in the `Authorization` header.
 const BEARER: &[u8] = b"Bearer ";
@@ -79,7 +78,7 @@ pub(super) async fn resign(
     };
     let entries = endpoints.requested_elections_with_slots(query)?;
     if cooldown.is_zero() {
-        // An agent's wait also covers elections that have no client now.
+        // The wait of `quorate agent` also covers elections that have no client now.
         let names: BTreeSet<_> =
             entries.iter().map(|entry| &entry.handle.candidate_info().election).collect();
         let names_all = endpoints.leases.is_none() && names.len() == endpoints.directory.all().len();
@@ -161,7 +160,7 @@ enum HandoverOutcome {
     Released,
     /// The lease expired unreleased, because stopping the work or withdrawing the published leadership is stuck.
     Expired,
-    /// The election's task has ended, because the agent is shutting down.
+    /// The election's task has ended, because the candidate is shutting down.
     AgentShutDown,
 }
 

@@ -22,7 +22,7 @@ const PAGE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/page.css");
 const SCRIPT: &str = include_str!("page/page.js");
 
-/// The content security policy: the page loads its own style and script, sends requests to this agent, and
+/// The content security policy: the page loads its own style and script, sends requests to this candidate, and
 /// can do nothing else.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; connect-src 'self'; img-src data:; script-src 'self'; style-src 'self'; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'";

@@ -26,7 +26,6 @@ use super::resign::forbidden_response;
 const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
 /// How long to wait for the next leader to record the length of the leaderless gap.
 const GAP_TIMEOUT: Duration = Duration::from_millis(2500);
-/// The interval between checks of the switchover's progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) async fn switchover(

@@ -30,7 +30,6 @@ use super::server::RequestError;
 /// The maximum attempts to write an Event. With a backoff that doubles up to 10 s, these take a minute and a
 /// half.
 const MAX_ATTEMPTS: usize = 12;
-/// The minimum interval between summaries of rate-limited Events.
 const SUMMARY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Writes queued Events until `end` is cancelled, then makes one attempt for each remaining Event.

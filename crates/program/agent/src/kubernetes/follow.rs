@@ -17,7 +17,6 @@ const WITHDRAWAL_RECHECK_DELAY: Duration = REQUEST_TIMEOUT.saturating_mul(2);
 /// How soon after the election work without a probe is expected to be ready.
 const READINESS_WAIT_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// The desired state of a published object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DesiredObject {
     /// This candidate leads with this term.

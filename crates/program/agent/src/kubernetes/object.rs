@@ -113,7 +113,6 @@ where
     read_modify_write(cached.map(Some), read, change, write).await
 }
 
-/// A reference to the pod, for other objects.
 pub(super) fn pod_reference(pod: &PodInfo) -> ObjectReference {
     ObjectReference {
         kind: Some("Pod".to_owned()),

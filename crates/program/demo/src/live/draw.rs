@@ -26,7 +26,6 @@ pub(super) const MIN_SCREEN_SIZE: (u16, u16) = (80, 22);
 const TITLE: &str = "elects one leader by a majority of independent Redis servers";
 /// The number of lines that a headline needs at the smallest width.
 const HEADLINE_HEIGHT: u16 = 2;
-/// The width of the time before each entry of the log.
 const LOG_INDENT: usize = 8;
 
 pub(super) fn draw(frame: &mut Frame, model: &Model, now: Duration, palette: Palette) {

@@ -16,7 +16,6 @@ pub(super) struct DemoEvent {
 
 #[derive(Clone, Debug)]
 pub(super) enum DemoEventKind {
-    /// A command was carried out.
     Done(ProcessCommand),
     /// A command failed, and why.
     Failed(ProcessCommand, String),

@@ -257,7 +257,6 @@ impl Model {
         self.selection == Selection::Leader
     }
 
-    /// How many voters run.
     pub(super) fn voters_up(&self) -> usize {
         self.voters.iter().filter(|voter| voter.state == ProcessState::Up).count()
     }

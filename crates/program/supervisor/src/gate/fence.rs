@@ -1,10 +1,10 @@
-//! The *fence*: a kernel timer on `CLOCK_BOOTTIME` that kills this process if it is suspended while its lease
+//! The *kill timer*: a kernel timer on `CLOCK_BOOTTIME` that kills this process if it is suspended while its lease
 //! runs out.
 //!
 //! Promise: unless the timer is moved or stopped before, the kernel kills this process halfway between the hard
 //! deadline and the end of the lease, even while it is stopped or frozen by cgroup v2. PID 1 of a PID namespace
 //! is not killed, and with a cgroup v1 freezer the kill waits for the thaw: there the guardian, which knows the
-//! same instant, kills the work. A process that is not suspended disarms the fence itself, between the hard
+//! same instant, kills the work. A process that is not suspended disarms the timer itself, between the hard
 //! deadline and the timer's expiry.
 
 use std::io;
@@ -73,7 +73,6 @@ impl KillTimer {
         self.set(0)
     }
 
-    /// Stops the kill timer. If that fails, logs the error.
     pub(super) fn disarm_or_log(&mut self) {
         if let Err(error) = self.disarm() {
             tracing::error!(%error, "cannot stop the timer that kills the command in time");

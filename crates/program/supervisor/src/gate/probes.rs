@@ -1,6 +1,6 @@
 //! Health checks, probes and hooks of the work.
 //!
-//! One engine runs all three kinds: `handler` carries out an action, and `prober` counts the verdicts. Two
+//! One engine runs all three kinds: `handler` carries out an action, and `prober` counts the results. Two
 //! front ends decide when an action runs and what is logged. [`lifecycle`] and `schedule` follow the kubelet.
 //! [`health`] and [`worker_health`] follow the `--health-*` flags.
 

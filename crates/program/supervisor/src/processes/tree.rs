@@ -35,7 +35,6 @@ pub fn signal_descendants(signal: impl Into<Option<Signal>>) -> io::Result<Signa
     Ok(signal_each(&find_descendants()?, signal.into()))
 }
 
-/// Sends a signal to these descendants.
 pub(crate) fn signal_each(found: &[Descendant], signal: Option<Signal>) -> SignalOutcome {
     let mut signalled = SignalOutcome { found: found.len(), ..SignalOutcome::default() };
     for descendant in found {
@@ -110,7 +109,6 @@ pub(crate) fn are_all_in_own_tree(processes: &[i32]) -> bool {
     })
 }
 
-/// A process that descends from this one.
 #[derive(Clone, Copy)]
 pub(crate) struct Descendant {
     pub(crate) pid: Pid,
@@ -163,7 +161,7 @@ pub(crate) fn find_descendants() -> io::Result<Vec<Descendant>> {
     Ok(found.into_iter().filter_map(describe).collect())
 }
 
-/// Lists each descendant with its generation. Reads the `children` files, so the cost does not depend on the
+/// Lists each descendant with its tree depth. Reads the `children` files, so the cost does not depend on the
 /// number of unrelated processes.
 fn walk_children_files(own: i32) -> io::Result<Vec<(i32, usize)>> {
     let mut found: Vec<_> = children_of(own)?.into_iter().map(|child| (child, 1)).collect();

@@ -21,14 +21,12 @@ use crate::gate::runner::{CommandPlan, Report};
 /// with hundreds of unread messages.
 const MAX_BACKLOG_BYTES: usize = 4096;
 
-/// A message from the parent.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ToChild {
     /// The first message, with all settings of the child. The child reads no configuration itself.
     Begin(Box<ChildSettings>),
     /// The command may act in this term, until this instant.
     Lead(Term, #[serde(with = "moment")] Moment),
-    /// The lease has been renewed.
     Renewed {
         #[serde(with = "moment")]
         until: Moment,
@@ -55,7 +53,6 @@ pub(super) struct ChildSettings {
     pub(super) has_exclusive_quota: bool,
 }
 
-/// A message from the child.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum FromChild {
     /// A report from the child's runner.
@@ -66,7 +63,6 @@ pub(super) enum FromChild {
     Exiting(ChildOutcome),
 }
 
-/// Why a child exits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum ChildOutcome {
     /// The child was asked to exit, or the single term that it served is over.

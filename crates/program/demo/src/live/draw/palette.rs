@@ -34,12 +34,10 @@ impl Palette {
         self.coloured(Color::Yellow, Modifier::empty())
     }
 
-    /// The style of a key's name.
     pub(super) fn key(self) -> Style {
         self.coloured(Color::Cyan, Modifier::BOLD)
     }
 
-    /// The style of the selected row.
     pub(super) fn selected(self) -> Style {
         self.key()
     }

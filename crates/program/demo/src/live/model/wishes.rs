@@ -14,7 +14,6 @@ use crate::cluster::{CANDIDATE_NAMES, VOTERS};
 pub(in super::super) enum KeyOutcome {
     Nothing,
     Execute(ProcessCommand),
-    /// Start all candidates.
     StartCandidates,
     Quit,
 }

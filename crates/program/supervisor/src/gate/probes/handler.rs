@@ -25,7 +25,6 @@ pub(super) enum ProbeRules {
     HealthCheck,
 }
 
-/// What one attempt of a probe has shown.
 pub(super) enum ProbeResult {
     Passed,
     Failed(String),

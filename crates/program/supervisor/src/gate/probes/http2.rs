@@ -9,7 +9,6 @@ use hyper::{Request, Response, Uri};
 use tokio::io::{AsyncRead, AsyncWrite};
 use url::{Position, Url};
 
-/// The ALPN identifier of HTTP/2.
 pub(super) const ALPN: &[u8] = b"h2";
 /// Headers that are not sent over HTTP/2. `:authority` replaces `host`, and RFC 9113 §8.2.2 forbids the rest.
 const HTTP1_HEADERS: [&str; 6] =

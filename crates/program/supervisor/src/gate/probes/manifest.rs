@@ -35,7 +35,6 @@ pub struct Hook {
     pub(super) unknown_fields: Vec<String>,
 }
 
-/// What a probe or hook does.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Action {
     Exec(Vec<String>),

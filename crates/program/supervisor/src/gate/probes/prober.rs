@@ -1,4 +1,4 @@
-//! Makes the attempts of one probe or health check, and counts their verdicts. The caller schedules the
+//! Makes the attempts of one probe or health check, and counts their results. The caller schedules the
 //! attempts, and writes the log.
 
 use std::time::Duration;
@@ -6,7 +6,6 @@ use std::time::Duration;
 use super::handler::{ProbeResult, ProbeRules, ProbeRunner};
 use super::manifest::Action;
 
-/// The action, timeout and failure threshold of one probe or health check.
 pub(super) struct ProbePlan {
     pub(super) action: Action,
     pub(super) rules: ProbeRules,

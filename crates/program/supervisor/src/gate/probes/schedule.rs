@@ -1,4 +1,4 @@
-//! Schedules the probes of a manifest, and derives the work's readiness or failure from their verdicts.
+//! Schedules the probes of a manifest, and derives the work's readiness or failure from their results.
 //!
 //! The kubelet's first attempt comes at a random time within a period. This schedule never fails the work
 //! sooner than the kubelet could. It probes more often until the work is ready, because no other replica

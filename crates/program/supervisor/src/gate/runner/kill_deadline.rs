@@ -10,7 +10,8 @@ use crate::guardian::CommandSpec;
 /// How long the work may take to stop after its `preStop` hook was aborted for running too long. The kubelet
 /// allows the same time.
 const GRACE_AFTER_HOOK: Duration = Duration::from_secs(2);
-/// The time that a short drain keeps for its last call: `timing.stopGrace` at the default TTL.
+/// The time that a short drain keeps between signalling all processes and killing them:
+/// `timing.stopGrace` at the default TTL.
 const MIN_SIGNAL_ALL_GRACE: Duration = Duration::from_secs(3);
 
 /// The latest time at which the work is killed. The lease's hard deadline, which moves with each renewal,
@@ -28,8 +29,9 @@ impl KillDeadline {
         Self::at(now.plus(timeout))
     }
 
-    /// Like [`Self::after`], for an orderly stop. Its last call is in its last tenth, or its last [`MIN_SIGNAL_ALL_GRACE`],
-    /// because `timing.stopGrace` grows with the TTL, and may exceed the whole drain.
+    /// Like [`Self::after`], for an orderly stop. All remaining processes are signalled in the last tenth of the
+    /// drain, or in its last [`MIN_SIGNAL_ALL_GRACE`], because `timing.stopGrace` grows with the TTL, and
+    /// may exceed the whole drain.
     pub(super) fn drain(now: Moment, timeout: Duration) -> Self {
         let kill_at = now.plus(timeout);
         Self { kill_at, drains_until: kill_at.minus(MIN_SIGNAL_ALL_GRACE.max(timeout / 10)) }

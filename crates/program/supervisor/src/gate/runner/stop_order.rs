@@ -6,7 +6,7 @@
 //! 2. The children that a shell had when it was signalled get theirs halfway to the kill. The shell may have put
 //!    its trap off until they end. Later children are the trap's own commands, and are left to finish.
 //!    Nested scripts share that wait, so the worker's time does not depend on their number.
-//! 3. All others get the signal at the *last call*, shortly before the kill.
+//! 3. All others get the signal shortly before the kill.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ use quorate_proto::Moment;
 
 use crate::processes::Descendant;
 
-/// The generation down to which the last call reaches.
+/// The `max_depth` that signals all processes, shortly before the kill.
 pub(super) const UNLIMITED_DEPTH: usize = usize::MAX;
 
 /// The progress of the stop signal through the processes of one run of a command.

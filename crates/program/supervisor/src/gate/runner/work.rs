@@ -25,7 +25,6 @@ pub(super) const KILL_RETRY_INTERVAL: Duration = Duration::from_millis(5);
 /// How often to poll for new orphans. The kernel does not report when a process loses its parent.
 const ORPHAN_SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Why work is killed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum KillReason {
     /// The hard deadline has passed: the lease is about to end.
