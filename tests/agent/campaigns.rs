@@ -13,7 +13,7 @@ use serde_json::Value;
 use tokio::runtime::Runtime;
 
 const TTL: Duration = Duration::from_mins(1);
-/// More than share one request for their notes.
+/// More elections than fit into one request for their notes.
 const ELECTIONS: usize = 110;
 const LAST: usize = ELECTIONS - 1;
 

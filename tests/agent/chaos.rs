@@ -32,11 +32,11 @@ use stalls::Stalls;
 
 const DEFAULT_SECONDS: u64 = 11;
 const STORM_DURATION: Duration = Duration::from_secs(9);
-/// After so many storms everything is forgotten on purpose.
+/// The number of storms between deliberate resets of all voters.
 const RESET_AFTER: usize = 3;
-/// Every so many storms hit a change of the voters, unless the test is short.
+/// One storm in this many hits a change of the voters, unless the test is short.
 const CHANGE_EVERY: usize = 2;
-/// Even a short run on a slow machine has so many storms.
+/// The minimum number of storms, even in a short run on a slow machine.
 const MIN_STORMS: usize = 2;
 
 fn env_number(variable: &str) -> Option<u64> {
@@ -51,7 +51,7 @@ struct Run {
     fixture: ChaosFixture,
     rng: Rng,
     stalls: Stalls,
-    /// One for all rounds: terms grow through resets, too.
+    /// Shared by all rounds, because terms must also grow across resets.
     resource: Arc<Resource>,
     holds: LockHistory,
     totals: Totals,
@@ -201,7 +201,7 @@ fn single_leader_under_process_clock_and_network_faults() {
     assert!(has_passed, "{replay}");
 }
 
-/// What the observer would make of these: who, in which term, asked and answered when, in milliseconds.
+/// Whether the observer accepts these samples: identity, term, and the times of request and response in milliseconds.
 fn is_accepted(seen: &[(&str, u64, u64, u64)]) -> bool {
     let sample = |&(identity, term, sent, received): &(&str, u64, u64, u64)| LeaderSample {
         identity: identity.to_owned(),

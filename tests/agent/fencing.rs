@@ -9,7 +9,7 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use resource::{File, Postgres, Redis, Resource, Service, example};
 
-/// Nobody waits for it: each leader hands over.
+/// No test waits for this TTL, because each leader hands over.
 const TTL: Duration = Duration::from_secs(10);
 
 /// A candidate whose work counts upwards in the resource.
@@ -24,7 +24,7 @@ fn start_counter(voters: &Voters, identity: &str, resource: &dyn Resource) -> Ag
     launch.start()
 }
 
-/// Waits for a value. Each look is a process.
+/// Each poll starts a process.
 fn wait_for_value(resource: &dyn Resource, what: &str, is_match: impl Fn(u64) -> bool) {
     eventually(what, || {
         std::thread::sleep(Duration::from_millis(50));
@@ -117,7 +117,7 @@ fn claim_before_read_fences_older_terms() {
     assert_claim_fences_older_terms(&File::new());
 }
 
-/// A service that forgets the largest term forgets to refuse.
+/// A service that lost its highest term would accept stale writes.
 #[test]
 #[ignore = "slow"]
 fn http_service_keeps_highest_term_across_restart() {

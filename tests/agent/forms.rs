@@ -174,7 +174,7 @@ impl FormFixture {
         Candidate::Process(self.launch(identity, options.as_flattened()).start())
     }
 
-    /// One that leads all, and one that the voters know as a candidate.
+    /// Starts a leader of all elections, and a standby that the voters know.
     fn pair(&self) -> [Candidate; 2] {
         let first = self.start("first");
         self.wait_until_leads_all(&first);

@@ -10,7 +10,6 @@ use quorate_testkit::candidate::Agent;
 /// More than a candidate ever needs: it takes 6 to 12 MB.
 const MAX_MEMORY_KB: u64 = 64 * 1024;
 
-/// What a process has in memory at the most.
 fn peak_memory_kb(agent: &Agent) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{}/status", agent.pid())).unwrap();
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();

@@ -7,5 +7,5 @@ mod page;
 
 use std::time::Duration;
 
-/// Longer than any test waits: who waits for a lease to lapse is found out.
+/// Longer than any test's timeout, so that waiting for a lease to expire fails the test.
 const TTL: Duration = Duration::from_secs(10);

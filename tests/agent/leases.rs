@@ -111,7 +111,7 @@ impl Waiter {
         self.0.join().unwrap()
     }
 
-    /// Checks that it gets the name with a larger term, and not before the work of that term has `ended`.
+    /// Checks that the waiter gets the name with a larger term, and not before the work of that term has `ended`.
     #[track_caller]
     fn assert_acquires_after(self, term: u64, ended: Moment) -> Option<Lease> {
         let client = self.1.clone();

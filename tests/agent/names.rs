@@ -115,7 +115,7 @@ fn single_election_does_not_expand_placeholder() {
     assert_eq!(String::from_utf8(output.stdout).unwrap(), "{election}\n");
 }
 
-/// As file names of macOS have it, and as people type it.
+/// File names on macOS are decomposed, while typed names are composed.
 #[test]
 fn composed_and_decomposed_names_are_one_election() {
     let servers = Servers::new(3);

@@ -34,7 +34,7 @@ fn next_term(agents: &[&Agent], former: u64) -> u64 {
     leading().unwrap_or_else(|| panic!("it lost the leadership at once"))
 }
 
-/// Nobody says yes in a later term before the former leader may have stopped to believe.
+/// Asserts that no successor claimed to lead while the former leader could still believe that it led.
 fn assert_successor_waited(seen: &[LeaderSample], data_lost_at: Duration, former: u64) {
     let later: Vec<_> = seen.iter().filter(|sample| sample.term.is_some_and(|term| term > former)).collect();
     assert!(!later.is_empty(), "nobody was seen to lead again");
@@ -44,7 +44,7 @@ fn assert_successor_waited(seen: &[LeaderSample], data_lost_at: Duration, former
     }
 }
 
-/// Two candidates at one voter, which forgets during an outage that is too long for a recovery.
+/// Two candidates at one voter, which loses its data during an outage that is too long for a recovery.
 fn assert_data_loss_delays_election(lose_data: impl FnOnce(&mut LocalServer)) {
     let mut voters = Voters::warmed_up(1, TTL);
     let line = Forwarder::to(voters.servers[0].port());
@@ -113,7 +113,7 @@ fn empty_voter_restart_delays_election_until_lease_expires() {
     assert_data_loss_delays_election(|voter| voter.restart(RestartData::Empty).unwrap());
 }
 
-/// What it wrote down may be older than what it said.
+/// The voter's saved data may be older than its last response.
 #[test]
 #[ignore = "slow"]
 fn voter_restart_with_data_delays_election_until_lease_expires() {
@@ -150,7 +150,7 @@ fn standby_waits_for_partitioned_leader_after_flush() {
     assert_old_leader_continued(&seen, data_lost_at);
 }
 
-/// Otherwise the test before has shown nothing.
+/// Guards against a vacuous pass: the old leader must have kept leading after the data loss.
 fn assert_old_leader_continued(seen: &[LeaderSample], data_lost_at: Duration) {
     let is_believer =
         |sample: &LeaderSample| sample.identity == "leader" && sample.sent > data_lost_at + TTL / 4;
@@ -221,8 +221,8 @@ fn voter_failover_and_failback_each_delay_election() {
     assert_successor_waited(&sampler.finish(), data_lost_at, second);
 }
 
-/// The same process again, without the leadership that it had written down: nobody spoke with the replica, and anyone who
-/// comes now has seen nothing before. Only its history is another.
+/// The original server returns without the leadership that it had stored. No client has contacted the replica, and a
+/// new candidate has no earlier state to compare. Only the replication history differs.
 #[test]
 #[ignore = "slow"]
 fn newcomer_waits_after_unobserved_voter_failover_and_failback() {

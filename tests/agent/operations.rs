@@ -23,15 +23,14 @@ use tempfile::TempDir;
 /// Long enough for a busy machine to renew in, short enough to wait for.
 const TTL: Duration = Duration::from_secs(3);
 
-/// Waiting for it would take seconds also on a busy machine.
+/// So long that waiting for a lease to expire would be noticed, even on a busy machine.
 const LONG_TTL: Duration = Duration::from_secs(10);
 
 /// Where voters keep pauses and switchovers.
 const REQUESTS_KEY: &str = "quorate:memory:notes:wishes";
-/// Who the commands say they are.
+/// The start of the operator name that the commands record.
 const OPERATOR_PREFIX: &str = "ann@";
 
-/// What a command did.
 #[derive(Debug)]
 struct CliOutput {
     code: Option<i32>,
@@ -71,12 +70,12 @@ fn quorate(command: &str, voters: &Voters, more: &[&str]) -> CliOutput {
     run_cli(cli_command(command, voters, more))
 }
 
-/// As a user who may not use a command of Redis at the first voters: how many, and which.
+/// Runs a command as a user who lacks one Redis command. `right` has the number of affected voters, and that command.
 fn quorate_without_right(right: (usize, &str), command: &str, voters: &Voters, more: &[&str]) -> CliOutput {
     quorate_with_rights(&["+@all", &format!("-{}", right.1)], right.0, command, voters, more)
 }
 
-/// As a user with these rights at the first voters.
+/// Runs a command as a user with these rights at the first voters.
 fn quorate_with_rights(
     rights: &[&str],
     first: usize,
@@ -105,7 +104,7 @@ fn wait_until_eligible(voters: &Voters, identity: &str) {
     });
 }
 
-/// Whether it stores a pause or a switchover.
+/// Whether the server stores a pause or a switchover.
 fn has_operator_requests(server: &LocalServer) -> bool {
     server.command(&["EXISTS", REQUESTS_KEY]).unwrap() == "1"
 }
@@ -127,7 +126,7 @@ fn start_slow_stopping_leader(identity: &str, voters: &Voters, ttl: Duration) ->
     (worker, directory)
 }
 
-/// One that leads, and others that know of it and are ready.
+/// Returns once the standbys see the leader and are ready.
 fn start_leader_and_standbys<const N: usize>(
     voters: &Voters,
     ttl: Duration,

@@ -41,7 +41,7 @@ impl Deployment {
         launch.flag("--trust-servers", self.trust)
     }
 
-    /// The running candidate leads, and holds so many voters.
+    /// Asserts that the running candidate leads again, and holds this number of voters.
     fn assert_recovers(&mut self, fault: &str, voters: usize) {
         let candidate = self.candidate.as_ref().unwrap();
         let mut term = None;
@@ -98,7 +98,7 @@ fn url(address: &Forwarder, hashing: Hashing) -> String {
     if hashing == Hashing::Off { address.url() } else { ShardedEndpoint::to(address.port(), hashing).url() }
 }
 
-/// Side by side, because they mostly wait.
+/// Runs the scenario for all kinds in parallel, because it mostly waits.
 fn for_each_kind(voters: usize, scenario: impl Fn(Deployment) + Sync) {
     std::thread::scope(|scope| {
         for kind in KINDS {

@@ -16,10 +16,10 @@ use quorate_testkit::process::quorate;
 
 /// Long enough for a busy machine to renew in.
 const TTL: Duration = Duration::from_secs(4);
-/// Of a lock of theirs that is left to expire.
+/// The TTL of another library's lock that is left to expire.
 const FOREIGN_TTL: Duration = Duration::from_secs(2);
 
-/// Makes one test of each of their locks from one body.
+/// Generates one test for each of the other libraries' locks.
 macro_rules! for_each_foreign_lock {
     ($(#[$meta:meta])* fn $name:ident($kind:ident) $body:block) => {
         $(#[$meta])*
@@ -134,7 +134,7 @@ fn voter_data_loss_gives_redlock_py_no_majority() {
     assert_eq!((agent.term(), count(&agent.log(), "lost")), (term, 0));
 }
 
-/// Of the three only redis-py's own lock has no ttl unless told; Redis never ends such a key.
+/// Of the three locks, only redis-py's has no TTL by default. Redis never expires such a key.
 #[test]
 #[ignore = "needs Python packages"]
 fn foreign_lock_without_ttl_blocks_election_and_is_reported() {

@@ -45,7 +45,7 @@ use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, Launch};
 
-/// Long enough for a busy machine to renew in, short enough to wait for a lapse.
+/// Long enough for a busy machine to renew in, short enough to wait for a lease to expire.
 const TTL: Duration = Duration::from_secs(3);
 /// For tests that wait for no ttl.
 const LONG_TTL: Duration = Duration::from_secs(10);

@@ -19,7 +19,7 @@ fn candidate(identity: &str, voters: &Voters) -> Agent {
     Launch::new(identity, voters.urls(), TTL).start()
 }
 
-/// The command with the agent's address: the code, standard output, standard error.
+/// Runs `quorate resign`, and returns its exit code, stdout and stderr.
 fn resign(arguments: &[&str]) -> (Option<i32>, String, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
         .env_clear()
@@ -37,7 +37,7 @@ fn is_quiet(err: &str, requested_at: Duration) -> bool {
     err.is_empty() || only_waits && since(requested_at) >= Duration::from_secs(2)
 }
 
-/// A request with these headers; the code, and the whole answer.
+/// Returns the status code and the whole response.
 fn send_request(address: SocketAddr, request: &str, headers: &[&str]) -> (u16, String) {
     send_request_over(TcpStream::connect(address).unwrap(), request, headers)
 }

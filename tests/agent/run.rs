@@ -16,14 +16,14 @@ use quorate_testkit::candidate::{
 use quorate_testkit::process::{Process, quorate};
 use quorate_testkit::{ACL_RULES, Version, start};
 
-/// Long enough for a busy machine to renew in, short enough to wait for a lapse.
+/// Long enough for a busy machine to renew in, short enough to wait for a lease to expire.
 const TTL: Duration = Duration::from_secs(2);
 /// For tests that wait for neither a lapse nor a voter's timeout.
 const LONG_TTL: Duration = Duration::from_secs(20);
 /// For tests that watch a leader for one ttl, which it cannot lead without renewing.
 const WATCHED_TTL: Duration = Duration::from_secs(5);
 
-/// To preload where host names have to take long.
+/// A library for `LD_PRELOAD` that slows down name resolution.
 static SLOW_DNS_LIBRARY: LazyLock<PathBuf> =
     LazyLock::new(|| quorate_testkit::wall_clock::compile_preload_library("slow_names"));
 
@@ -31,7 +31,7 @@ fn candidate(identity: &str, voters: &Voters) -> Agent {
     Launch::new(identity, voters.urls(), TTL).start()
 }
 
-/// It polls and renews often, and bears a stall of seconds, its own or a voter's.
+/// A candidate that polls and renews often, and tolerates a stall of seconds, its own or a voter's.
 fn with_long_timeouts(
     identity: &str,
     urls: impl IntoIterator<Item = (&'static str, impl Display)>,
@@ -139,7 +139,7 @@ fn second_signal_exits_immediately() {
     assert_eq!((reported.len(), reported[0]["signal"].as_str()), (1, Some("SIGINT")), "{log}");
 }
 
-/// As `nohup` starts it.
+/// `nohup` starts a process with SIGHUP ignored.
 #[test]
 fn sighup_stops_candidate_unless_ignored_at_start() {
     let voters = Voters::warmed_up(3, TTL);
@@ -157,7 +157,7 @@ fn sighup_stops_candidate_unless_ignored_at_start() {
     assert_eq!(attached.wait_for_exit().0, Some(0));
 }
 
-/// A look-up cannot be ended from outside: it must not keep the process.
+/// A DNS lookup cannot be cancelled.
 #[test]
 fn hung_dns_lookup_does_not_block_exit() {
     let voters = Voters::warmed_up(2, TTL);
@@ -170,7 +170,7 @@ fn hung_dns_lookup_does_not_block_exit() {
     assert_eq!(agent.terminate().0, Some(0));
 }
 
-/// A name service that takes longer than a voter may, as after a lost packet.
+/// DNS takes longer than the voter timeout, as it does after a lost packet.
 #[test]
 fn status_and_candidates_tolerate_slow_dns() {
     let voters = Voters::warmed_up(3, TTL);
@@ -256,7 +256,7 @@ fn partial_release_logs_unresponsive_voters() {
     assert_eq!(reported[0]["silent"], "b");
 }
 
-/// `PUBLISH` is refused there, after the release was written.
+/// The server refuses `PUBLISH` after the release has been written.
 #[test]
 #[ignore = "needs other versions of the server"]
 fn release_succeeds_without_publish_permission() {
@@ -321,7 +321,7 @@ fn command_line_password_warns_without_leaking() {
     assert_eq!(count(&log, "--voter has a password"), 0, "{log}");
 }
 
-/// A right that is not needed to vote costs handovers their speed.
+/// Voting does not need the permission to subscribe, but handovers are slower without it.
 #[test]
 fn denied_subscription_is_logged_once_and_counted() {
     let voters = Voters::warmed_up(3, LONG_TTL);

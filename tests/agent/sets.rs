@@ -10,7 +10,7 @@ use quorate_testkit::candidate::{
 use quorate_testkit::process;
 use serde_json::Value;
 
-/// Long enough for a busy machine to renew in, short enough to wait for a lapse.
+/// Long enough for a busy machine to renew in, short enough to wait for a lease to expire.
 const TTL: Duration = Duration::from_secs(4);
 const SHARDS: &str = "shard-{0..5}";
 
@@ -18,7 +18,6 @@ fn candidate(identity: &str, voters: &Voters) -> Agent {
     Launch::new(identity, voters.urls(), TTL).election(SHARDS).start()
 }
 
-/// The elections that it leads, by name.
 fn led_elections(agent: &Agent) -> Vec<String> {
     let status = agent.status();
     let elections = status["elections"].as_array().unwrap().iter();
@@ -35,7 +34,7 @@ fn pair(voters: &Voters) -> [Agent; 2] {
     agents
 }
 
-/// A command about these elections at these voters: the code, and what it printed.
+/// Runs a command for these elections, and returns its exit code and output.
 fn quorate(command: &str, voters: &Voters, more: &[&str]) -> (Option<i32>, String) {
     // Most commands ask once, and the ttl limits the timeout.
     quorate_with(["--ttl=8s", "1800ms"], command, voters, more)
@@ -53,7 +52,7 @@ fn quorate_with(
     (output.status.code(), String::from_utf8(text).unwrap())
 }
 
-/// What a watcher is told: each event, and the election that it is about.
+/// The stream of a watch: each event, and the election that it is about.
 fn events(agent: &Agent, path: &str) -> impl Iterator<Item = (String, String)> + use<> {
     let mut lines = BufReader::new(send(agent.address, path).unwrap()).lines().map_while(Result::ok);
     std::iter::from_fn(move || {
@@ -289,7 +288,7 @@ fn status_and_wait_report_set_leaders_and_leaderless_elections() {
     assert!(code == Some(64) && reported.contains("name one by --election"), "{reported}");
 }
 
-/// Each reads of a pause when its time has come, and nobody tells it.
+/// No candidate is notified of the pause: each finds it at its own next poll.
 #[test]
 #[ignore = "slow"]
 fn pause_all_causes_no_takeovers_in_set() {

@@ -109,7 +109,7 @@ impl Load {
         self.lockers.wait_for_more_locks();
     }
 
-    /// Those who start now find the new primary at once, while the others still reach the old one.
+    /// Clients that start now find the new primary at once, while the others still reach the old one.
     fn finish_with_newcomers(mut self) {
         self.agents.push(Self::candidate(&self.url, "newcomer"));
         let all = LeaderSampler::watch(&self.agents.iter().collect::<Vec<_>>());

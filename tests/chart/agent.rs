@@ -17,7 +17,7 @@ use super::sidecar::ParentChart;
 
 const AGENT: &str = "--set=quorate.mode=agent,quorate.health.command=";
 
-/// The rendered arguments and configuration, with real voters.
+/// Runs the rendered arguments and configuration, with real voters.
 #[test]
 fn worker_acquires_lease_through_configured_socket() {
     let voters = Voters::warmed_up(3, Duration::from_secs(2));

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::harness::{BUNDLED_VOTERS, chart, object, render_with_bundled_voters, repo_root, template, tool};
 use super::hosts;
 
-/// The rules of an election `l` alone, with what else is set.
+/// The alerting rules for the single election `l`, with further chart values.
 pub fn rule_spec(more: &[&str]) -> Value {
     let arguments =
         [&["--set=prometheusRule.enabled=true,prometheusRule.injected=false,election=l"], more].concat();
@@ -40,7 +40,7 @@ fn recorded_by(spec: &Value) -> BTreeSet<String> {
     rules(spec).iter().filter_map(|rule| rule["record"].as_str()).map(str::to_owned).collect()
 }
 
-/// promtool takes these groups of rules, and every case comes out as it should.
+/// Asserts that promtool accepts these rule groups, and that every test case passes.
 pub fn assert_standard_cases(rules: &Value) {
     assert_cases(include_str!("alerts.yaml"), rules);
 }
@@ -318,7 +318,8 @@ pub fn series(expression: &str) -> BTreeSet<String> {
     words.filter(is_series).map(str::to_owned).collect()
 }
 
-/// The names of series that a real candidate exports once it has led; with a gate, whether or not the cluster is there.
+/// The names of series that a real candidate exports once it has led; with a publisher, whether or not the cluster is
+/// there.
 pub fn exported_series() -> BTreeSet<String> {
     let voters = Voters::warmed_up(3, quorate_testkit::TTL);
     let launch = Launch::new("candidate", voters.urls(), quorate_testkit::TTL);

@@ -95,7 +95,7 @@ fn churn_alert_labels_identify_shard() {
     }
 }
 
-/// As in a rollout, and in a passive cluster.
+/// Such terms occur in a rollout, and in a passive cluster.
 #[test]
 fn uncounted_new_terms_in_set_are_not_churn() {
     let marker = ranked_timestamps("churn", r#"job="quorate",election="app""#, 1, "0x16");

@@ -14,7 +14,7 @@ use super::monitoring::Monitoring;
 
 /// Long enough for a machine that is busy with other tests.
 const TTL: Duration = Duration::from_secs(4);
-/// How long nothing happens: so many scrapes show what is quiet.
+/// A period without events, long enough for several scrapes.
 const QUIET_PERIOD: Duration = Duration::from_secs(5);
 /// On a busy machine renewals are slow, and the alerts about that are rightly pending. They would fire after five minutes.
 /// `QuorateNoStandby` is pending until the first standby has stayed for two minutes.
@@ -52,7 +52,7 @@ impl Deployment {
         monitoring.scrape(&pods);
     }
 
-    /// The standbys first and the leader last, each after another one is ready.
+    /// Replaces the standbys first and the leader last, each after a new pod is ready.
     fn rolling_restart(&mut self, monitoring: &Monitoring) {
         self.revision += 1;
         for olds in (1..=3).rev() {

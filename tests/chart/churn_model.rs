@@ -9,7 +9,7 @@ pub const SCRAPE_SECONDS: usize = 15;
 #[derive(Default)]
 struct Pod {
     name: String,
-    /// Tells it from an earlier pod of the same name.
+    /// Distinguishes the pod from an earlier pod of the same name.
     address: usize,
     won_after_expiry: usize,
     /// Until this scrape its container waits for a restart.

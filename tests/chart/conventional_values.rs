@@ -68,7 +68,7 @@ fn conventional_values_apply_to_candidates() {
     }
 }
 
-/// The API server refuses two with the same key and action.
+/// The API server refuses two constraints with the same key and action.
 #[test]
 fn custom_spread_constraint_replaces_default() {
     let own = json!([
@@ -88,7 +88,7 @@ fn custom_spread_constraint_replaces_default() {
     }
 }
 
-/// Work may speak with the API server where no gate does.
+/// The work may need the API server even if no publisher does.
 #[test]
 fn service_account_token_mount_is_opt_in() {
     for (automount, is_mounted) in [("auto", false), ("false", false), ("true", true)] {

@@ -110,11 +110,11 @@ fn two_cluster_workloads_are_valid() {
     }
 }
 
-/// What a container would run; ended with its value.
+/// A container's command as a local process, stopped when dropped.
 pub struct ChildGuard(pub Child);
 
 impl ChildGuard {
-    /// Sends TERM, unless it has ended: its number may be another process's by now.
+    /// Sends SIGTERM, unless the process has exited: its PID may have been reused.
     pub fn terminate(&mut self) {
         if matches!(self.0.try_wait(), Ok(None)) {
             let _ = kill(Pid::from_raw(self.0.id().cast_signed()), Signal::SIGTERM);

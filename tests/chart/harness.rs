@@ -10,7 +10,7 @@ use std::sync::{LazyLock, Mutex};
 use quorate_testkit::process::outcome;
 use serde_json::{Value, json};
 
-/// What is promised: the oldest with native sidecars, one between, the newest.
+/// Supported versions: the oldest with native sidecars, one between, the newest.
 pub const KUBERNETES_VERSIONS: [&str; 3] = ["1.29", "1.33", "1.36"];
 pub const HELMS: [&str; 2] = ["helm-3", "helm-4"];
 /// A release that renders with nothing but bundled voters.
@@ -51,36 +51,35 @@ pub fn values_files() -> Vec<PathBuf> {
     files
 }
 
-/// The one of that name.
+/// The values file with this name.
 pub fn values(name: &str) -> PathBuf {
     chart().join(format!("ci/{name}-values.yaml"))
 }
 
-/// What `helm template release CHART -n space` renders, or what it says about values that it refuses.
+/// The output of `helm template release CHART -n space`, or its error.
 pub fn template<S: AsRef<OsStr>>(helm: &str, chart: &Path, more: &[S]) -> Result<String, String> {
     let mut command = tool(helm);
     command.args(["template", "release"]).arg(chart).args(["--namespace", "space"]).args(more);
     outcome(command.output().unwrap())
 }
 
-/// What is rendered, as text.
+/// The rendered manifests, as text.
 pub fn rendered<S: AsRef<OsStr>>(helm: &str, more: &[S]) -> String {
     template(helm, &chart(), more).unwrap_or_else(|reported| panic!("{helm}: {reported}"))
 }
 
-/// What is rendered with bundled voters, and more.
 pub fn render_with_bundled_voters(helm: &str, more: &[&str]) -> Vec<Value> {
     objects(&rendered(helm, &[&BUNDLED_VOTERS[..], more].concat()))
 }
 
-/// What is rendered with a file of `ci`, and more.
+/// Renders the chart with a values file from `ci`, and further arguments.
 pub fn rendered_with(helm: &str, values: &Path, more: &[&str]) -> String {
     let mut arguments = vec![OsStr::new("--values"), values.as_os_str()];
     arguments.extend(more.iter().map(OsStr::new));
     rendered(helm, &arguments)
 }
 
-/// The objects in what was rendered.
+/// Parses rendered manifests.
 pub fn objects(text: &str) -> Vec<Value> {
     let documents = text.split("\n---\n").map(|part| part.strip_prefix("---\n").unwrap_or(part));
     let is_something = |part: &&str| part.lines().any(|line| !line.is_empty() && !line.starts_with('#'));
@@ -90,7 +89,7 @@ pub fn objects(text: &str) -> Vec<Value> {
         .collect()
 }
 
-/// The one object of a kind whose name ends so.
+/// The one object of a kind whose name ends with `ending`.
 pub fn object<'a>(all: &'a [Value], kind: &str, ending: &str) -> &'a Value {
     let is_it =
         |one: &&Value| one["kind"] == kind && one["metadata"]["name"].as_str().unwrap().ends_with(ending);
@@ -113,7 +112,7 @@ pub fn pods(all: &[Value]) -> Vec<(String, &Value)> {
     all.iter().filter_map(|one| Some((named(one), pod(one)?))).collect()
 }
 
-/// Strictly, against every promised version; kinds that are not Kubernetes' own must be named.
+/// Validates manifests strictly for every supported Kubernetes version. `others` must list any custom kinds.
 pub fn validate(text: &str, others: &[&str]) -> Result<(), String> {
     // One process for all tests, because it starts slowly. It ends with its input, when this process ends.
     static VALIDATOR: LazyLock<Mutex<(ChildStdin, BufReader<ChildStdout>)>> = LazyLock::new(|| {
@@ -131,7 +130,7 @@ pub fn validate(text: &str, others: &[&str]) -> Result<(), String> {
     if errors.is_empty() { Ok(()) } else { Err(errors.join("\n")) }
 }
 
-/// The restricted Pod Security Standard, a read-only root (but for `writable`), no token, no limit of processor time.
+/// The restricted Pod Security Standard, a read-only root (but for `writable`), no token, no limit of CPU time.
 pub fn assert_restricted(name: &str, pod: &Value, writable: &[&str]) {
     assert_eq!(pod["enableServiceLinks"], false, "{name}");
     for host in ["hostNetwork", "hostPID", "hostIPC"] {
@@ -153,12 +152,11 @@ pub fn assert_restricted(name: &str, pod: &Value, writable: &[&str]) {
     }
 }
 
-/// All containers of a Pod, the first ones included.
+/// All containers of a Pod, init containers included.
 pub fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
     ["initContainers", "containers"].into_iter().filter_map(|key| pod[key].as_array()).flatten()
 }
 
-/// A copy of a folder in another one.
 pub fn copy_dir(from: &Path, into: &Path) {
     fs::create_dir_all(into).unwrap();
     assert!(Command::new("cp").arg("-r").args([from, into]).status().unwrap().success());

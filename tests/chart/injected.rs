@@ -128,7 +128,7 @@ fn all_modes_are_valid_restricted_and_scraped() {
     }
 }
 
-/// With the lines of docs/kubernetes/install.md.
+/// Runs the commands of docs/kubernetes/install.md.
 #[test]
 fn inject_works_as_helm_post_renderer() {
     let page =

@@ -59,7 +59,7 @@ const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
     (&["auth.existingSecret=x"], &["existingSecret"]),
 ];
 
-/// The same for voters of one's own.
+/// The same for external voters.
 const WITH_OWN_VOTERS: &[(&[&str], &[&str])] = &[
     (&[], &["no voters", "bundledVoters.enabled=true"]),
     (&["voters[10].name=a"], &["voters", "maxItems: got 11, want 9"]),

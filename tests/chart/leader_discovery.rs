@@ -1,10 +1,10 @@
-//! What workers learn that ask who leads, and what the notes say of it.
+//! How workers find out who leads, and what the chart's notes say about that.
 
 use quorate_testkit::process::stdout_of;
 
 use super::harness::{chart, render_with_bundled_voters, tool, values};
 
-/// Workers that ask the leader alone would all get a yes.
+/// If all workers queried the leader, each would conclude that it leads.
 #[test]
 fn leader_service_is_opt_in() {
     let services = |more: &[&str]| {
@@ -17,7 +17,7 @@ fn leader_service_is_opt_in() {
     assert_eq!(services(&["--set", "gates.podLabel.enabled=true"]), [candidates, leader, voters]);
 }
 
-/// Only Helm 4 renders them without a cluster.
+/// Only Helm 4 renders the notes without a cluster.
 #[test]
 fn notes_explain_how_to_find_leader() {
     let notes_with = |name: &str, more: &[&str]| {

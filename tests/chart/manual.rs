@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::harness::{HELMS, object, render_with_bundled_voters, rendered_with, validate};
 
-/// Those that name no voters get bundled ones.
+/// Examples that name no voters get bundled ones.
 #[test]
 fn example_values_in_manual_render() {
     let folder = tempfile::tempdir().unwrap();
@@ -27,7 +27,7 @@ fn example_values_in_manual_render() {
     validate(&rendered.concat(), &["PodMonitor", "PrometheusRule"]).unwrap();
 }
 
-/// One that is rejoining is not Ready. If it did not count, a drain could evict a second one.
+/// A voter that is rejoining is not Ready. If it did not count, a drain could evict a second one.
 #[test]
 fn voter_disruption_budget_allows_one_unavailable() {
     let all = render_with_bundled_voters("helm-4", &["--set", "bundledVoters.replicas=5"]);

@@ -15,10 +15,10 @@ use tempfile::TempDir;
 
 use super::harness::{objects, repo_root, tool};
 
-/// Targets are scraped, and rules are evaluated, so often.
+/// The interval of scrapes and of rule evaluations.
 const SCRAPE_INTERVAL: &str = "1s";
 
-/// A program of somebody else's; killed with its value.
+/// A third-party program, killed when dropped.
 struct Program {
     process: Process,
     log: PathBuf,
@@ -37,7 +37,6 @@ impl Program {
         Self { process: Process(child), log }
     }
 
-    /// Waits until it takes requests.
     fn wait_until_ready(&mut self, address: SocketAddr) {
         eventually("it takes requests", || {
             let ended = self.process.try_wait().unwrap();
@@ -57,7 +56,7 @@ pub struct Monitoring {
 }
 
 impl Monitoring {
-    /// With these groups of rules.
+    /// Starts the monitoring stack with these groups of rules.
     pub fn start(rules: &Value) -> Self {
         let files = json!([{"files": ["targets.json"], "refresh_interval": "1s"}]);
         Self::with_jobs(rules, &json!([{"job_name": "quorate", "file_sd_configs": files}]))
@@ -109,7 +108,7 @@ impl Monitoring {
         Self { prometheus, alertmanager, received_alerts, _programs: programs, _ports: ports, folder }
     }
 
-    /// Scrapes these from now on: name of the Pod, and where it answers.
+    /// Sets the scrape targets: each pod's name and address.
     pub fn scrape(&self, pods: &[(&str, SocketAddr)]) {
         let target = |(pod, address): &(&str, SocketAddr)| json!({"targets": [address.to_string()], "labels": {"pod": pod, "namespace": "space"}});
         let targets: Vec<_> = pods.iter().map(target).collect();
@@ -119,7 +118,7 @@ impl Monitoring {
         fs::rename(fresh, self.folder.path().join("targets.json")).unwrap();
     }
 
-    /// What a query gives now: labels, and the value.
+    /// Runs an instant query, and returns the labels and value of each series.
     pub fn query(&self, expression: &str) -> Vec<(Value, f64)> {
         let url = format!("http://{}/api/v1/query", self.prometheus);
         let mut response = ureq::get(url).query("query", expression).call().unwrap();

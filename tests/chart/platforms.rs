@@ -17,7 +17,7 @@ fn block(heading: &str) -> Value {
     serde_yaml::from_str(block).unwrap()
 }
 
-/// What is rendered with these values, and valid.
+/// Renders the chart with these values, and validates the manifests.
 pub fn render_validated(helm: &str, values: &Value) -> Vec<Value> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("values.json");

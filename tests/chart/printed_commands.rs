@@ -1,4 +1,4 @@
-//! The command lines that a release prints give Pods what the release's own have.
+//! The commands that a release prints give other pods the same settings as the release's own pods.
 
 use std::process::Command;
 

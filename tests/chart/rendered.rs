@@ -113,7 +113,7 @@ fn has_gates(values: &std::path::Path) -> bool {
         .any(|name| values.ends_with(format!("{name}-values.yaml")))
 }
 
-/// Which are tried on an API server (tests/kubernetes).
+/// tests/kubernetes checks those permissions on a real API server.
 #[test]
 fn publisher_permissions_match_deploy_rbac() {
     // The objects have other names there.
@@ -237,7 +237,6 @@ fn host_anti_affinity_merges_with_custom_affinity() {
     }
 }
 
-/// What the Pod prefers to be apart from.
 fn preferred_anti_affinity(pod: &Value) -> &[Value] {
     pod["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"].as_array().unwrap()
 }

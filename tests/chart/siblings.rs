@@ -56,7 +56,7 @@ fn grandparent(chart: &Path, template: &str) -> TempDir {
     folder
 }
 
-/// What is said where this is refused; nothing if it renders.
+/// Helm's error, or `None` if the chart renders.
 fn render_error(helm: &str, parent: &TempDir, more: &str) -> Option<String> {
     template(helm, parent.path(), &["--set", more]).err()
 }

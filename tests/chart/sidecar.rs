@@ -131,7 +131,7 @@ fn changing_elections_does_not_restart_pods() {
     assert_eq!(pods(&all), pods(&changed));
 }
 
-/// With the values of the README, for both charts, and the Pods of the example.
+/// Uses the values of the README, for both charts, and the Pods of the example.
 #[test]
 fn bundled_voters_admit_sidecar() {
     let readme = fs::read_to_string(library_chart().join("README.md")).unwrap();
@@ -163,7 +163,6 @@ fn bundled_voters_admit_sidecar() {
     assert_eq!(secrets(&pod(&all)), secrets(&pod(&voters)));
 }
 
-/// The cases of the chart's own alerts, on those of the library.
 #[test]
 fn sidecar_alerts_pass_main_chart_cases() {
     let arguments = ["--set", "monitoring=true", "--set", "quorate.election=l", "--namespace=n"];
@@ -234,7 +233,6 @@ fn upgrade_risking_two_leaders_is_rejected() {
     }
 }
 
-/// What a parent chart may say to each of its charts is not an unknown key.
 #[test]
 fn global_values_and_dependency_condition_are_accepted() {
     let change = |chart: &Path| {
@@ -250,7 +248,7 @@ fn global_values_and_dependency_condition_are_accepted() {
     }
 }
 
-/// One Pod that takes part in two elections.
+/// One pod takes part in two elections.
 #[test]
 fn two_sidecars_can_share_pod() {
     let second = |chart: &Path| {

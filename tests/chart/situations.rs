@@ -67,7 +67,7 @@ fn alert(text: &str) -> (String, usize) {
     (format!("Quorate{}", name.trim_matches('`')), minutes.parse().unwrap())
 }
 
-/// The rules that watch each way in Kubernetes. The charts do not offer `exec --limit`.
+/// The rules that watch each run mode in Kubernetes. The charts do not offer `exec --limit`.
 fn chart_rules() -> Vec<(RunMode, TargetLabels, Value)> {
     let own = "--set=election=orders,prometheusRule.injected=true";
     let agent = ["--set=quorate.mode=agent,quorate.health.command=,monitoring=true"];

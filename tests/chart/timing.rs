@@ -30,7 +30,7 @@ const TIMINGS: [&[(&str, &str)]; 22] = [
     &[("ttl", "1s"), ("stopGrace", "400ms"), ("renewInterval", "250ms")],
 ];
 
-/// What a candidate says of them; nothing if it takes them.
+/// A candidate's error for these timings, or `None` if it accepts them.
 fn candidate_error(timing: &[(&str, &str)]) -> Option<String> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     command.env_clear().env("QUORATE_ELECTION", "orders").env("QUORATE_IDENTITY", "a");

@@ -11,7 +11,7 @@ use super::harness::{
     HELMS, chart, copy_dir, object, objects, render_with_bundled_voters, repo_root, template, values_files,
 };
 
-/// A chart that depends on ours and does this besides.
+/// Writes a chart that depends on Quorate's chart, and has one extra template.
 pub fn write_parent_chart(folder: &Path, extra_template: &str) {
     let write = |name: &str, text: &str| {
         let path = folder.join(name);
@@ -40,7 +40,7 @@ fn chart_works_as_optional_dependency() {
     }
 }
 
-/// What an upgrade to these values is told where the chart was installed with those.
+/// The error, if any, of an upgrade from the values `installed` to the values `more`.
 pub fn upgrade_error(installed: &[&str], more: &[&str]) -> Option<String> {
     let folder = tempfile::tempdir().unwrap();
     write_parent_chart(folder.path(), "");
@@ -59,7 +59,7 @@ fn upgrade_error_with_annotations(notes: &Value, more: &[&str]) -> Option<String
     template("helm-4", folder.path(), &[&["--set-json", &installed], more].concat()).err()
 }
 
-/// What the next upgrade is compared with.
+/// The annotations that the next upgrade is compared with.
 fn notes(all: &[Value]) -> &Value {
     let map = all.iter().find(|one| one["data"]["quorate.yaml"].is_string()).unwrap();
     &map["metadata"]["annotations"]
@@ -142,7 +142,7 @@ fn ttl_may_change_freely_if_invalid_or_stopped() {
     assert_eq!(upgrade_error(&[], &stopped), None);
 }
 
-/// The same of a URL. With the charts of today nobody can install it.
+/// Earlier charts accepted a URL that no candidate accepts. The current charts refuse to install it.
 #[test]
 fn invalid_installed_url_can_be_corrected() {
     for never in ["redis://a:99999", "redis://a/x", "redis://a b"] {
@@ -188,7 +188,7 @@ fn chart_renders_with_reused_old_values() {
     }
 }
 
-/// Kubernetes refuses a change of these, and then the whole upgrade.
+/// Kubernetes refuses a change of these fields, and then the whole upgrade.
 #[test]
 fn immutable_fields_match_released_chart() {
     let all = render_with_bundled_voters("helm-4", &[]);

@@ -44,7 +44,7 @@ impl BundledVoter {
         voter
     }
 
-    /// With these keys in the Secret. Does not wait for the server.
+    /// Starts a voter with these keys in the Secret. Does not wait for the server.
     fn launch(version: Version, password: SecretValue, previous: SecretValue) -> Self {
         Self::launch_on("", version, password, previous)
     }
@@ -73,7 +73,7 @@ impl BundledVoter {
         Self { folder, port, _reserved: reserved, server, program }
     }
 
-    /// Waits until it listens or has ended, and returns which.
+    /// Waits until the server listens or exits. Returns whether it listens.
     fn has_started(&mut self) -> bool {
         let mut has_ended = false;
         eventually("it listens or ends", || {
@@ -116,7 +116,7 @@ impl BundledVoter {
         String::from_utf8([output.stdout, output.stderr].concat()).unwrap().trim().to_owned()
     }
 
-    /// Whether the probe lets it vote, and what it says.
+    /// Whether the probe finds that the voter may vote, and the probe's output.
     fn may_vote(&self, forgotten_after: u64) -> (bool, String) {
         let mut probe = script(&self.folder, self.port, self.program, "voter-may-vote.sh");
         let Output { status, stdout, stderr } =
@@ -634,7 +634,7 @@ fn probe_uses_previous_password_for_legacy_server() {
     assert!(!reported.contains("forgotten") && !reported.contains("open"), "{reported}");
 }
 
-/// The wait of a voter that knows nothing is longer than anybody's belief.
+/// An empty voter must wait until no leader can still rely on a lease that it granted.
 #[test]
 fn empty_voter_readiness_wait_exceeds_ttl() {
     for (ttl, seconds) in [("2s", 4), ("10s", 12), ("30s", 32), ("5m", 307)] {

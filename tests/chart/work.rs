@@ -211,7 +211,7 @@ fn program_volume_is_safe_to_evict() {
     }
 }
 
-/// The rendered command line, expanded as by the kubelet, with real voters.
+/// Runs the rendered command line, expanded as by the kubelet, with real voters.
 #[test]
 fn binary_runs_rendered_probes_and_hooks() {
     let voters = Voters::warmed_up(3, Duration::from_mins(1));

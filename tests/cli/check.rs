@@ -79,7 +79,7 @@ impl ThreeVoters {
         Self::with(Version::options)
     }
 
-    /// How often anything was written, and what is there.
+    /// The servers' write counts and contents.
     fn write_snapshot(&self) -> Vec<String> {
         let of = |server: &LocalServer| {
             let info = server.command(&["INFO", "persistence"]).unwrap();

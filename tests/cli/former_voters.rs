@@ -65,7 +65,7 @@ impl Servers {
         all.map(|one| parts(one).join(" ") + "\n").collect()
     }
 
-    /// Sets `:voters` by hand, so that a stage lasts as long as the test needs it.
+    /// Sets `:voters` by hand, so that a stage of the change lasts as long as the test needs it.
     fn set_stored_list(&self, names: &str, value: &str) {
         for (server, (name, _)) in self.0.servers.iter().zip(self.0.urls()) {
             if names.contains(name) {

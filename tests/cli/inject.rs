@@ -89,7 +89,6 @@ fn injected_agent_loads_sentinel_and_cluster_urls() {
     }
 }
 
-/// Half a stream would be applied.
 #[test]
 fn single_voter_url_is_compatible_with_older_image() {
     let written = |flags: &[&str]| {
@@ -100,6 +99,7 @@ fn single_voter_url_is_compatible_with_older_image() {
     assert_eq!(plain, written(&["--voter=a=redis://one?db=1", "--options=--allow-single-voter"]));
 }
 
+/// If `inject` printed part of the manifests, `kubectl` would apply that part.
 #[test]
 fn invalid_flags_are_refused_without_printing_manifests() {
     for (flags, code, expected_text) in [

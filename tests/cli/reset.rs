@@ -54,7 +54,7 @@ fn reset_with_long_ttl(election: &str, urls: &[(&'static str, String)]) -> (Opti
     outcome(command_for(election, LONG_TTL, urls, &["--yes"]))
 }
 
-/// The code, and everything said.
+/// Runs the command, and returns its exit code and all output.
 fn outcome(mut command: Command) -> (Option<i32>, String) {
     let output = command.output().unwrap();
     let printed = String::from_utf8(output.stdout).unwrap() + &String::from_utf8(output.stderr).unwrap();

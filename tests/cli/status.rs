@@ -28,7 +28,7 @@ impl ThreeVoters {
         Self { servers, urls }
     }
 
-    /// All are members and held by ballot 1, term 101.
+    /// All voters are members and held by ballot 1, term 101.
     async fn with_leader() -> Self {
         let fixture = Self::new();
         for index in 0..VOTERS.len() {
@@ -323,7 +323,7 @@ async fn watch_exits_when_stdout_closes() {
     eventually("it ends", || watching.try_wait().unwrap().is_some()).await;
 }
 
-/// As a Secret made of `echo password` puts it into the environment.
+/// A Secret made with `echo password` ends with a newline.
 #[tokio::test]
 async fn trailing_newline_in_password_variable_is_trimmed() {
     let fixture = ThreeVoters::with_leader().await;

@@ -23,7 +23,7 @@ struct Row {
     name: &'static str,
     /// Changes the manifest, a Deployment of two pods with a readiness probe.
     edit_manifest: fn(&mut Value),
-    /// Of `quorate inject`.
+    /// The flags of `quorate inject`.
     flags: &'static str,
     scenario: fn(&Workload<'_>),
     end: ExpectedOutcome,

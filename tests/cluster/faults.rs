@@ -12,7 +12,7 @@ use super::node_pollers::{Leadership, NodePollers};
 use super::release::{HELMS, Release};
 use super::watch::CANDIDATES;
 
-/// Of the preset that releases are installed with.
+/// The TTL of the preset that releases are installed with.
 const TTL: Duration = Duration::from_secs(5);
 
 /// Undoes a fault, however the test ends.

@@ -9,7 +9,7 @@ use super::watch::LeaderWatch;
 /// Long enough for a second leader to show.
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Helm 3 already returns when all but `maxUnavailable` of them are.
+/// Helm 3 already returns when all but `maxUnavailable` pods are Ready.
 fn await_all_ready(release: &Release) {
     eventually("three candidates, all Ready", TEST_TIMEOUT, || {
         let candidates = release.candidates();
@@ -53,7 +53,7 @@ fn chart_installs_upgrades_rolls_back_and_uninstalls() {
     }
 }
 
-/// With the ttl everything restarts: the candidates, and the voters, whose probe knows it.
+/// A new TTL restarts everything: the candidates, and the voters, whose probe knows it.
 #[test]
 fn changing_timings_replicas_or_password_hands_over_cleanly() {
     let namespace = TestNamespace::new("upgrade");

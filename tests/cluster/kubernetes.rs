@@ -18,7 +18,7 @@ pub use quorate_testkit::process::stdout_of;
 
 use super::local_cluster::LocalCluster;
 
-/// For what takes a cluster a moment: a pod that starts, a name that spreads.
+/// The timeout for slow steps in a cluster, such as a pod's start or DNS propagation.
 pub const TEST_TIMEOUT: Duration = Duration::from_mins(3);
 
 pub fn repo_root() -> &'static Path {
@@ -32,7 +32,6 @@ pub fn kubectl() -> Command {
     Command::new(if built.exists() { built } else { PathBuf::from("kubectl") })
 }
 
-/// Both streams.
 pub fn combined_output(output: &Output) -> String {
     String::from_utf8_lossy(&[output.stdout.clone(), output.stderr.clone()].concat()).into_owned()
 }
@@ -54,7 +53,7 @@ thread_local! {
     static LAST_PANIC: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
-/// So that the cause of a failure can be repeated after the pods' logs, where a reader of the end finds it.
+/// Records panic messages, so that they can be repeated at the end of the output, after the pods' logs.
 fn remember_panics() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -66,7 +65,7 @@ fn remember_panics() {
     });
 }
 
-/// A namespace of one test, gone with everything in it however the test ends.
+/// A namespace for one test, deleted with its contents when dropped.
 pub struct TestNamespace {
     pub name: String,
     kubeconfig: OsString,
@@ -80,12 +79,12 @@ impl TestNamespace {
         Self::from_parts(env::var_os("KUBECONFIG").unwrap_or_default(), name).created()
     }
 
-    /// With exactly the name that a page has.
+    /// A namespace with exactly this name, for commands from the manual.
     pub fn named(name: &str) -> Self {
         Self::expected(env::var_os("KUBECONFIG").unwrap_or_default(), name).created()
     }
 
-    /// One that a command of a page is going to create, in the cluster that a kubeconfig names.
+    /// A namespace that a command from the manual is going to create, in the cluster that a kubeconfig names.
     pub fn expected(kubeconfig: OsString, name: &str) -> Self {
         eventually("that of an earlier run is gone", TEST_TIMEOUT, || {
             !terminating_namespaces().iter().any(|one| one == name)
@@ -103,13 +102,13 @@ impl TestNamespace {
         self
     }
 
-    /// A command that is told by its environment which cluster is meant.
+    /// Points the command at this namespace's cluster, through its environment.
     pub fn with_kubeconfig(&self, mut command: Command) -> Command {
         command.env("KUBECONFIG", &self.kubeconfig);
         command
     }
 
-    /// Its cluster, if that is one of ours.
+    /// The namespace's cluster, if `make cluster-up` created it.
     pub fn local_cluster(&self) -> Option<LocalCluster> {
         LocalCluster::with_kubeconfig(Path::new(&self.kubeconfig))
     }
@@ -125,7 +124,7 @@ impl TestNamespace {
         stdout_of(&mut self.kubectl(words))
     }
 
-    /// Objects, as YAML.
+    /// Applies YAML manifests.
     pub fn apply(&self, objects: &str) {
         let mut command = self.kubectl(&["apply", "--filename", "-"]);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
@@ -138,14 +137,14 @@ impl TestNamespace {
         serde_json::from_str(&self.kubectl_stdout(&words)).unwrap()
     }
 
-    /// Those with a label that are not on their way out.
+    /// The pods that match the selector and are not terminating.
     pub fn pods(&self, selector: &str) -> Vec<Value> {
         let listed = self.get(&["pods", "--selector", selector]);
         let stays = |pod: &&Value| pod["metadata"]["deletionTimestamp"].is_null();
         listed["items"].as_array().unwrap().iter().filter(stays).cloned().collect()
     }
 
-    /// Objects, events and whole logs. A cluster of ours also has those of deleted pods, and of its own programs.
+    /// Saves objects, events and full logs. A local cluster also has the logs of deleted pods, and of its components.
     fn keep_logs(&self) {
         let folder = quorate_testkit::logs::folder();
         let dump =
@@ -157,7 +156,6 @@ impl TestNamespace {
         }
     }
 
-    /// What helps to understand a failure.
     fn print_diagnostics(&self) {
         let logs =
             ["logs", "--selector", "app.kubernetes.io/name", "--all-containers", "--prefix", "--tail=8"];
@@ -190,7 +188,6 @@ impl Drop for TestNamespace {
     }
 }
 
-/// The namespaces that are still being deleted.
 pub fn terminating_namespaces() -> Vec<String> {
     let list = [
         "get",

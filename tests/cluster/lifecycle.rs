@@ -54,7 +54,7 @@ fn second_cluster_coexists_and_cleans_up() {
     assert_eq!(host_state(), before);
 }
 
-/// At whatever time it is killed.
+/// Cleanup must work whenever the setup is killed.
 #[test]
 fn killed_cluster_setup_can_be_cleaned_up() {
     let Some(second_cluster) = second_cluster() else { return };

@@ -11,14 +11,14 @@ use quorate_testkit::tunnel::Tunnel;
 
 use super::kubernetes::{repo_root, stdout_of};
 
-/// What `scripts/cluster.sh` does, if the cluster is one of ours.
+/// Controls a local cluster through `scripts/cluster.sh`.
 pub struct LocalCluster {
     name: String,
     _alone: Option<ExclusiveNodes>,
 }
 
 impl LocalCluster {
-    /// None where it is not, told so that nobody takes the test for one that was done.
+    /// If the cluster is not local, reports `what` as not tested and returns `None`.
     pub fn or_skip(what: &str) -> Option<Self> {
         let local_cluster = env::var("CLUSTER").ok().map(|name| Self { name, _alone: None });
         if local_cluster.is_none() {
@@ -48,7 +48,7 @@ impl LocalCluster {
         self.run(&["kubeconfig"]).trim().into()
     }
 
-    /// Where it keeps its state and its logs.
+    /// Where the cluster keeps its state and its logs.
     pub fn folder(&self) -> PathBuf {
         repo_root().join("target/cluster").join(&self.name)
     }
@@ -59,7 +59,6 @@ impl LocalCluster {
         File::open(format!("/proc/{}/ns/net", holder.split(' ').next().unwrap())).unwrap()
     }
 
-    /// A way out of the cluster, to a port of this host.
     pub fn tunnel_to_host(&self, port: u16) -> Tunnel {
         Tunnel::open(&self.name, port)
     }
@@ -69,7 +68,7 @@ impl LocalCluster {
     }
 }
 
-/// A second cluster, ended however the test ends. What it takes of the machine, and leaves there, concerns other tests.
+/// A second cluster, stopped when dropped. Its load and leftovers can affect other tests.
 pub struct SecondCluster(pub LocalCluster);
 
 impl SecondCluster {

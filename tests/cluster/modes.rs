@@ -28,7 +28,7 @@ fn rollout_stops_old_work_before_starting_new() {
     assert_eq!(fixture.stale_records(), []);
 }
 
-/// With the chart's defaults its Service leads to any candidate, whose yes is about itself.
+/// By default the Service leads to any candidate, whose claim to lead is only about itself.
 #[test]
 fn candidate_service_reports_leader() {
     let namespace = TestNamespace::new("asks");

@@ -9,7 +9,7 @@ use std::thread::{JoinHandle, spawn};
 use super::kubernetes::{TestNamespace, name};
 use super::local_cluster::LocalCluster;
 
-/// A yes, true at some time between both instants (`CLOCK_BOOTTIME`, nanoseconds).
+/// A candidate's claim to lead, true at some time between both instants (`CLOCK_BOOTTIME`, nanoseconds).
 #[derive(Debug, Clone)]
 pub struct LeaderSample {
     pub requested_at: u64,
@@ -18,7 +18,7 @@ pub struct LeaderSample {
     pub term: u64,
 }
 
-/// The time for which somebody was seen to lead, at the least.
+/// The period in which a candidate was seen to lead. The real leadership may be longer.
 #[derive(Debug)]
 pub struct Leadership {
     pub pod: String,
@@ -36,7 +36,7 @@ impl Leadership {
     }
 }
 
-/// One asker for each node, of the candidates there are now.
+/// One poller on each node, for the candidates that exist now.
 pub struct NodePollers {
     pollers: Vec<(Child, JoinHandle<()>)>,
     samples: Arc<Mutex<Vec<LeaderSample>>>,
@@ -60,12 +60,12 @@ impl NodePollers {
         Self { pollers: pollers.collect(), samples }
     }
 
-    /// The newest of those who were seen to lead.
+    /// The sample of the newest leader.
     pub fn newest(&self) -> Option<LeaderSample> {
         self.samples.lock().unwrap().iter().max_by_key(|sample| sample.term).cloned()
     }
 
-    /// Who was seen to lead, by term. Nobody did in an older term after somebody had in a newer one.
+    /// Stops polling, and returns the leaderships by term. Asserts that no older term was seen after a newer one.
     pub fn end(mut self) -> Vec<Leadership> {
         self.stop();
         let samples = std::mem::take(&mut *self.samples.lock().unwrap());

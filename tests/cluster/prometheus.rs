@@ -1,7 +1,7 @@
 //! A real Prometheus with the rules and the monitor of a release.
 //!
-//! This file stands in for the operator, whose image the cluster cannot pull. Debian's Prometheus cannot discover pods, so
-//! it gets those that the monitor selects in a file, and scrapes them through the API server.
+//! This file replaces the Prometheus Operator, whose image the cluster cannot pull. Debian's Prometheus cannot discover
+//! pods, so it gets those that the monitor selects in a file, and scrapes them through the API server.
 
 use std::fs;
 use std::process::{Command, Stdio};
@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name, repo_root};
 
-/// Lets the cluster take the operator's objects.
+/// Installs the CRDs of the Prometheus Operator.
 pub fn install_crds(namespace: &TestNamespace) {
     for kind in ["PodMonitor", "PrometheusRule"] {
         let plural = format!("{}s", kind.to_lowercase());
@@ -170,7 +170,7 @@ impl<'a> Prometheus<'a> {
     }
 }
 
-/// Those of a monitor, as the operator writes them for Prometheus.
+/// The relabelings of a monitor, as the operator writes them for Prometheus.
 fn relabelings(monitor: &Value) -> Value {
     let all = monitor["podMetricsEndpoints"][0]
         .get("relabelings")

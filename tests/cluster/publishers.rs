@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name};
 use super::release::{HELMS, Release};
 
-/// Whom the endpoints of the leader's Service name, with their addresses.
+/// The pods in the endpoints of the leader's Service, with their addresses.
 pub fn leader_endpoints(namespace: &TestNamespace) -> Vec<(String, String)> {
     let slices =
         namespace.get(&["endpointslices", "--selector", "kubernetes.io/service-name=elector-quorate-leader"]);
@@ -19,7 +19,7 @@ fn leader_labelled_pods(namespace: &TestNamespace) -> Vec<String> {
     namespace.pods("quorate.dev/role=leader").iter().map(name).collect()
 }
 
-/// What the deletion cost is for: the pod that goes first is not the leader.
+/// The deletion cost makes Kubernetes remove a standby first.
 #[test]
 fn only_leader_is_labelled_and_survives_scale_down() {
     let namespace = TestNamespace::new("label");

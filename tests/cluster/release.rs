@@ -25,12 +25,12 @@ pub struct Release<'a> {
 }
 
 impl<'a> Release<'a> {
-    /// As a newcomer installs it: when it returns, everything is Ready; and then somebody leads.
+    /// Installs the chart as a new user would. Waits until all pods are Ready and one leads.
     pub fn install(namespace: &'a TestNamespace, helm: &'static str, more: &[&str]) -> Self {
         Self::over(namespace, helm, &[&VALUES, more].concat())
     }
 
-    /// With all values told.
+    /// Installs the chart with only the given values.
     pub fn over(namespace: &'a TestNamespace, helm: &'static str, values: &[&str]) -> Self {
         let release = Self::of(namespace, helm);
         release.install_chart(&repo_root().join("charts/quorate"), values);
@@ -38,7 +38,7 @@ impl<'a> Release<'a> {
         release
     }
 
-    /// Not installed yet.
+    /// A release that is not installed yet.
     pub fn of(namespace: &'a TestNamespace, helm: &'static str) -> Self {
         Self { namespace, helm }
     }
@@ -48,7 +48,7 @@ impl<'a> Release<'a> {
         self.helm(&[&words[..], values].concat());
     }
 
-    /// helm with these words, told with the time that it took.
+    /// Runs helm with these arguments, and prints how long it took.
     pub fn helm(&self, words: &[&str]) {
         let begun = boot_time();
         let program = repo_root().join(".tools/chart/bin").join(self.helm);
@@ -57,13 +57,13 @@ impl<'a> Release<'a> {
         println!("measured: {} {} {:.1?}", self.helm, words[0], since(begun));
     }
 
-    /// What an upgrade with these words says that must not succeed, whether or not it was begun.
+    /// Runs an upgrade that must fail, before or after it begins, and returns its output.
     pub fn upgrade_error(&self, more: &[&str]) -> String {
         let chart = repo_root().join("charts/quorate");
         self.helm_error(&[&["upgrade", "elector", chart.to_str().unwrap(), "--reuse-values"], more].concat())
     }
 
-    /// What helm with these words says, which must not succeed.
+    /// Runs a helm command that must fail, and returns its output.
     pub fn helm_error(&self, words_of_helm: &[&str]) -> String {
         let program = repo_root().join(".tools/chart/bin").join(self.helm);
         let mut command = self.namespace.with_kubeconfig(Command::new(program));
@@ -73,7 +73,7 @@ impl<'a> Release<'a> {
         combined_output(&output)
     }
 
-    /// With one value changed; when it returns, all candidates are Ready.
+    /// Changes one value, and waits until all candidates are Ready.
     pub fn upgrade(&self, change: &str) {
         let chart = repo_root().join("charts/quorate");
         let set = format!("--set={change}");
@@ -89,7 +89,7 @@ impl<'a> Release<'a> {
         self.helm(&[&words[..], &VALUES].concat());
     }
 
-    /// Of which the voters speak.
+    /// The leader according to the voters.
     pub fn leader(&self) -> Option<String> {
         let asked = ["exec", "deploy/elector-quorate", "--", "/quorate", "status", "--output", "json"];
         let output = self.namespace.kubectl(&asked).output().unwrap();
@@ -107,7 +107,6 @@ impl<'a> Release<'a> {
         leader.unwrap()
     }
 
-    /// The node of a pod.
     pub fn node_of(&self, pod: &str) -> String {
         self.namespace.get(&["pod", pod])["spec"]["nodeName"].as_str().unwrap().to_owned()
     }

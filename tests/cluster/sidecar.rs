@@ -1,4 +1,4 @@
-//! The example of a chart with the sidecar. Its worker asks before it acts, and says so.
+//! The example of a chart with the sidecar. Its worker checks that it leads before each action, and logs it.
 
 use std::fs;
 use std::process::Command;
@@ -36,7 +36,7 @@ fn install(namespace: &TestNamespace, more: &[&str]) {
     release.helm(&[&["install", "elector", orders], &values[..], more].concat());
 }
 
-/// The pod that leads and has worked, unless it is on its way out.
+/// The pod that leads and has worked, unless it is terminating.
 fn working_leader(namespace: &TestNamespace) -> Option<String> {
     let status = ["--container=quorate", "--", "/opt/quorate/quorate", "status", "--output=json"];
     let output =

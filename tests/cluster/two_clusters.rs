@@ -184,7 +184,7 @@ fn stop_api_server(sites: &Sites) {
     assert_operator_moves(east, west);
 }
 
-/// It starts without pods, so that no Lease is left from before the label.
+/// The operator starts without pods, so that no Lease is left from before the label.
 fn label_the_operator(sites: &Sites) {
     for billing in &sites.billing {
         billing.apply(include_str!("two_clusters/operator.yaml"));
@@ -226,7 +226,7 @@ fn schedule_one_report(sites: &Sites) {
     );
 }
 
-/// The preferred cluster has to stand back, too.
+/// The preferred cluster has to skip the run, too.
 fn start_report_in_west_first(sites: &Sites) {
     let [east, west] = &sites.billing;
     let create = ["create", "job", "report-now", "--from=cronjob/report"];

@@ -1,4 +1,4 @@
-//! Polls every candidate, to see who leads: directly on a cluster of ours, and else through the API server.
+//! Polls every candidate, to see who leads: directly on a local cluster, and else through the API server.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
@@ -21,7 +21,7 @@ pub const CANDIDATES: &str = "app.kubernetes.io/component=candidate";
 const PORT: u16 = 9797;
 /// Between two requests to the same candidate.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// A pod that is gone does not answer; anyone who asks goes on.
+/// A deleted pod never responds, so the poller moves on after this time.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// `kubectl proxy`: a plain way to the API server, and through it to pods.
@@ -52,7 +52,7 @@ fn get(address: SocketAddr, path: &str) -> Option<Value> {
     serde_json::from_str(response.split_once("\r\n\r\n")?.1).ok()
 }
 
-/// An answer of a candidate that says it leads; true at some time between the request and the response.
+/// A candidate's claim to lead, true at some time between the request and the response.
 #[derive(Debug)]
 struct LeaderSample {
     requested_at: Duration,
@@ -62,7 +62,7 @@ struct LeaderSample {
     reason: String,
 }
 
-/// Asks until it is ended.
+/// Polls the candidates until it is stopped.
 pub struct LeaderWatch {
     ended: Arc<AtomicBool>,
     samples: Arc<Mutex<Vec<LeaderSample>>>,
@@ -83,7 +83,7 @@ impl LeaderWatch {
         Self { ended, samples, poll_thread: Some(spawn(move || poller.poll_all())) }
     }
 
-    /// Who leads by the newest answer.
+    /// The leader according to the newest sample.
     pub fn leader(&self) -> Option<String> {
         self.samples
             .lock()
@@ -108,7 +108,7 @@ impl LeaderWatch {
     }
 }
 
-/// Also where a test failed: what it asks through is a process.
+/// Also runs if the test fails, so that the proxy process is stopped.
 impl Drop for LeaderWatch {
     fn drop(&mut self) {
         self.stop();
@@ -117,7 +117,7 @@ impl Drop for LeaderWatch {
 
 struct Poller {
     namespace: String,
-    /// In which pods are reached directly.
+    /// The network namespace in which pods are reached directly.
     network: Option<File>,
     /// The pods that had an address in the last list.
     present: Mutex<HashSet<String>>,
@@ -191,13 +191,13 @@ pub fn election_reason(status: &Value, term: u64) -> String {
     )
 }
 
-/// All that was answered, by time.
+/// All samples, in time order.
 pub struct LeaderHistory {
     samples: Vec<LeaderSample>,
 }
 
 impl LeaderHistory {
-    /// Pods and why they were elected, in order; nobody said to lead after somebody with a newer term had.
+    /// The leading pods in order, and why each was elected. Asserts that no older term was seen after a newer one.
     pub fn leaders(&self) -> Vec<(String, String)> {
         let mut terms: BTreeMap<u64, Vec<&LeaderSample>> = BTreeMap::new();
         for sample in &self.samples {

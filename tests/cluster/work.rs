@@ -68,7 +68,7 @@ impl WorkerFixture {
         self.records().pop()
     }
 
-    /// Waits for an act of a later term than this, and tells how long it took.
+    /// Waits for a record with a later term than `former`, and returns how long that took.
     fn await_successor(&self, former: &WorkRecord, injected: Duration) -> Duration {
         eventually("the next one acts", TEST_TIMEOUT, || {
             self.last().is_some_and(|act| act.term > former.term)
@@ -76,7 +76,7 @@ impl WorkerFixture {
         since(injected)
     }
 
-    /// What was done in an older term after the first act of a newer one.
+    /// The records of an older term that arrived after the first record of a newer one.
     pub fn stale_records(&self) -> Vec<WorkRecord> {
         let mut newest = 0;
         let acts = self.records().into_iter();
@@ -123,7 +123,8 @@ impl Container {
         }
     }
 
-    /// The oldest first: those that end the others in time. Their numbers say nothing, because these begin anew.
+    /// The container's processes, oldest first, so those that enforce the deadline come first. PIDs wrap around, and do
+    /// not give this order.
     fn processes(&self) -> Vec<Pid> {
         let (state, _) = self.freezer();
         let listed = fs::read_to_string(state.with_file_name("cgroup.procs")).unwrap();
@@ -134,7 +135,7 @@ impl Container {
         processes
     }
 
-    /// To every process in it.
+    /// Signals every process in the container.
     fn signal(&self, signal: Signal) {
         for pid in self.processes() {
             // Some end with others before it is their turn.
@@ -157,7 +158,7 @@ fn start_time(pid: Pid) -> Option<u64> {
     stat.rsplit_once(") ")?.1.split(' ').nth(19)?.parse().ok()
 }
 
-/// What the node does to the container of the one that acts.
+/// What the node does to the container of the leader.
 #[derive(Debug, Clone, Copy)]
 enum InjectedFault {
     KillAll,
@@ -241,11 +242,12 @@ fn assert_no_stale_work(injected_fault: InjectedFault) {
     let container = injected_fault.apply_to(&fixture, &former.pod);
     let took = fixture.await_successor(&former, injected);
     injected_fault.undo(&container);
-    // The old one would act now, if it could.
+    // The former leader would write now, if it could.
     std::thread::sleep(Duration::from_secs(3));
     println!("measured: {injected_fault:?}: the next one was seen to act after {took:.1?}");
-    // The container has no PID namespace for the command. Its one child, which was held with the guardian, may send its one act
-    // before it is killed (docs/reference/exec.md, "What can survive"). A resource that compares terms refuses it.
+    // The container has no PID namespace for the command. Its one child, which was held with the guardian, may send one
+    // record before it is killed (docs/reference/exec.md, "What can survive"). A resource that compares terms refuses
+    // it.
     let were_all_held = matches!(injected_fault, InjectedFault::Freeze | InjectedFault::StopAll);
     let late = fixture.stale_records();
     assert!(late.len() <= usize::from(were_all_held), "{injected_fault:?}: {late:?}");

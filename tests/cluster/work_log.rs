@@ -39,7 +39,7 @@ impl WorkLog<'_> {
         self.namespace.kubectl_stdout(&["exec", "sink", "--", "redis-cli", "del", self.list]);
     }
 
-    /// The first leader has been the only one, and still acts.
+    /// Asserts that the first leader has been the only one, and still works.
     pub fn assert_first_term_continues(&self) {
         let first = self.all().remove(0);
         self.clear();
@@ -52,7 +52,7 @@ impl WorkLog<'_> {
         });
     }
 
-    /// One pod works without a candidate, and no leader has acted since it began.
+    /// One pod works without a candidate, and no leader has worked since it began.
     pub fn assert_one_pod_has_taken_over_without_a_term(&self) {
         eventually("a pod works without a term", TEST_TIMEOUT, || {
             self.all().iter().any(|(term, _)| *term == 0)
@@ -62,7 +62,7 @@ impl WorkLog<'_> {
         assert_eq!(self.namespace.get(&["deployment/billing"])["spec"]["replicas"], 1);
     }
 
-    /// The latest one, once its term is above this one.
+    /// Waits until the latest record has a term above `former`, and returns that record.
     pub fn await_term_after(&self, former: u64) -> (u64, String) {
         let mut last = None;
         eventually("the next leader acts", TEST_TIMEOUT, || {
@@ -72,7 +72,7 @@ impl WorkLog<'_> {
         last.unwrap()
     }
 
-    /// No pod without a candidate has acted after the first leader.
+    /// No pod without a candidate has worked after the first leader.
     pub fn assert_old_pods_have_stopped_first(&self) {
         self.await_term_after(0);
         let mut terms: Vec<u64> = self.all().into_iter().map(|(term, _)| term).collect();
@@ -80,7 +80,7 @@ impl WorkLog<'_> {
         assert!(terms[0] == 0 && terms.is_sorted(), "{terms:?}");
     }
 
-    /// Each had a term, and none came after one of a later term. Returns the number of terms.
+    /// Asserts that each record has a term, and none came after one of a later term. Returns the number of terms.
     pub fn assert_one_at_a_time(&self) -> usize {
         let mut turns = self.all();
         turns.dedup();
@@ -91,7 +91,7 @@ impl WorkLog<'_> {
         turns.len()
     }
 
-    /// Kills the worker that acts, or the candidate that is its parent, and waits for the next one.
+    /// Kills the active worker, or the candidate that is its parent, and waits for the next one.
     pub fn kill(&self, process: &str) {
         let (term, pod) = self.await_term_after(0);
         let line = format!("kill -KILL $(cat /tmp/{process})");

@@ -52,7 +52,7 @@ fn program_is_independent_of_test_crates() {
     assert_independent("program", &packages("testing"));
 }
 
-/// Neither of them runs any work.
+/// Neither the admin commands nor the injector run any work.
 #[test]
 #[ignore = "slow"]
 fn admin_and_injector_are_independent_of_agent_and_supervisor() {
@@ -64,7 +64,7 @@ fn admin_and_injector_are_independent_of_agent_and_supervisor() {
     }
 }
 
-/// It needs a deadline and a request to stop, from whatever source.
+/// The supervisor needs only a deadline and a request to stop, from whatever source.
 #[test]
 fn supervisor_is_independent_of_redis_and_runtime() {
     let mut found = dependencies("quorate-supervisor");
@@ -75,7 +75,7 @@ fn supervisor_is_independent_of_redis_and_runtime() {
     );
 }
 
-/// `src/cli` parses flags, and calls it.
+/// `src/cli` parses flags, and calls the admin crate.
 #[test]
 fn admin_crate_is_independent_of_clap() {
     let found = dependencies("quorate-admin");

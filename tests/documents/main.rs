@@ -202,7 +202,7 @@ fn inline_code(cell: &str) -> Option<&str> {
     cell.strip_prefix('`')?.strip_suffix('`')
 }
 
-/// The table explains what stands there.
+/// The guide's table explains the lines of the unit file.
 #[test]
 fn systemd_guide_matches_unit_file() {
     let page = fs::read_to_string(repo_root().join("docs/hosts/systemd.md")).unwrap();

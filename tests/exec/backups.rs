@@ -10,7 +10,7 @@ use quorate_testkit::candidate::{Agent, count, eventually, record};
 use crate::harness::ExecFixture;
 use crate::{LONG_TTL, TTL};
 
-/// Backs all of them up at the same time, and waits until the leader has renewed its lease at each.
+/// Backs all servers up at the same time, and waits until the leader has renewed its lease at each.
 fn back_up_together(servers: &[LocalServer]) {
     std::thread::scope(|scope| {
         for server in servers {
@@ -54,7 +54,7 @@ fn work_survives_sequential_and_concurrent_voter_backups() {
     );
 }
 
-/// The line of docs/reference/redis.md, typed when the servers have started.
+/// Runs the command from docs/reference/redis.md once the servers have started.
 #[test]
 fn backup_after_initial_copy_is_not_data_loss() {
     let fixture = ExecFixture::new(LONG_TTL);

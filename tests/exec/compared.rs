@@ -68,7 +68,7 @@ struct Row {
 /// What the user sees after a run.
 #[derive(Debug, PartialEq)]
 struct Outcome {
-    /// Of `task`, `worker` and `cleanup`.
+    /// Which of `task`, `worker` and `cleanup` have finished.
     finished: BTreeSet<&'static str>,
     code: i32,
     output: String,

@@ -113,7 +113,7 @@ fn exec_works_when_seccomp_forbids_unshare() {
     assert_eq!(launch.start().wait_for_exit().0, Some(7));
 }
 
-/// In a network of its own, in which somebody has the default port.
+/// Runs the program in a network namespace in which the default port is taken.
 fn run_with_default_port_taken(arguments: &[&str]) -> Output {
     let taken = "import socket, subprocess, sys; taken = socket.create_server((\"\", 9797)); \
                  sys.exit(subprocess.run(sys.argv[1:]).returncode)";
@@ -125,7 +125,8 @@ fn run_with_default_port_taken(arguments: &[&str]) -> Output {
     command.output().unwrap()
 }
 
-/// In a network of its own, two that chose no port; each line is what one `resign` said and its code.
+/// Runs two candidates without a configured port in a network namespace. Prints the output and exit code of each
+/// `resign`.
 const TWO_CANDIDATES_SCRIPT: &str = r#"
 ip link set lo up && cd "$1" || exit 9
 quorate=$2; shift 2; all=

@@ -19,7 +19,7 @@ fn lowered_nice() -> String {
     stdout_of(&mut Command::new("nice")).trim().parse::<i32>().unwrap().max(10).to_string()
 }
 
-/// A control group with the CPU controller, which is removed with this.
+/// A control group with the CPU controller, which is removed when dropped.
 struct CpuGroup(PathBuf);
 
 impl CpuGroup {

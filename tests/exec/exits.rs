@@ -256,7 +256,7 @@ fn exec_exits_when_forwarded_signal_kills_command() {
     }
 }
 
-/// It handled the signal, and ends by itself after the time that it would have had to stop.
+/// The command handles the signal, and exits by itself after the time allowed for stopping.
 #[test]
 fn command_exiting_long_after_forwarded_signal_is_rerun() {
     let fixture = ExecFixture::new(LONG_TTL);
@@ -416,7 +416,7 @@ fn piped_config_works_by_flag_and_variable() {
     }
 }
 
-/// As execvp(3) does, which goes on behind a script whose interpreter is missing, and knows two places without a `PATH`.
+/// execvp(3) skips a script whose interpreter is missing, and searches two default directories if `PATH` is unset.
 #[test]
 fn command_lookup_matches_execvp() {
     let fixture = ExecFixture::new(LONG_TTL);

@@ -23,7 +23,7 @@ struct ProcessTree {
 }
 
 impl ProcessTree {
-    /// Starts it with additions to its environment, under another program where one is given.
+    /// Starts `exec` with extra variables, and under the wrapper program `under` if there is one.
     fn start(isolation: &[&str], environment: &[(&str, &str)], under: Option<(&str, &[&str])>) -> Self {
         let fixture = ExecFixture::with_wide_fence_margin();
         let launch = fixture.launch("one", isolation, &heartbeat_command("family"));
@@ -37,18 +37,18 @@ impl ProcessTree {
         Self { fixture, agent }
     }
 
-    /// Right after a renewal.
+    /// Suspends the process right after a renewal.
     fn stop(&self, pid: Pid) {
         self.fixture.wait_for_renewal("one");
         send_signal(pid, Signal::SIGSTOP);
     }
 
-    /// Nobody acts at or after `until`, and nobody is left.
+    /// Asserts that no process of the work runs at or after `until`, and that none is left.
     fn assert_dies_within_lease(&self) {
         self.fixture.assert_work_ends_within_lease(&self.agent, &TREE_MEMBERS);
     }
 
-    /// The command does not act at or after `until` and is dead, whatever becomes of the others.
+    /// Asserts that the command does not run at or after `until` and is dead. Ignores the other processes.
     fn assert_command_dies_within_lease(&self) {
         let is_dead = || {
             let beaters = self
@@ -68,7 +68,7 @@ impl ProcessTree {
         assert!(self.fixture.last_heartbeat("command") < until);
     }
 
-    /// What was stopped or frozen with us runs again at this instant, together with us.
+    /// `at` is when the suspended or frozen work resumes, together with Quorate's processes.
     fn assert_dies_on_resume(self, at: Duration) {
         let fixture = self.wait_for_exit(75);
         for name in TREE_MEMBERS {
@@ -76,7 +76,7 @@ impl ProcessTree {
         }
     }
 
-    /// The end of the guardian, after everything else.
+    /// Waits for the guardian, which exits last.
     fn wait_for_exit(self, code: i32) -> ExecFixture {
         let last = self.fixture.last_heartbeat("command");
         let (ended, log) = self.agent.wait_for_exit();
@@ -142,7 +142,7 @@ fn kernel_kills_command_when_guardian_and_elector_die() {
     }
 }
 
-/// Its guardian gone, an elector ends as if it had been told so.
+/// Without its guardian, the elector shuts down as if it had been asked to.
 #[test]
 #[ignore = "slow"]
 fn elector_stops_work_and_releases_when_guardian_dies() {
@@ -154,7 +154,7 @@ fn elector_stops_work_and_releases_when_guardian_dies() {
     }
 }
 
-/// As the entry point of a container is: there the kernel drops the SIGKILL of a timer.
+/// A container's entry point is PID 1, for which the kernel drops the SIGKILL of a timer.
 #[test]
 #[ignore = "slow"]
 fn watchdog_fires_when_exec_is_pid_1() {
@@ -176,13 +176,13 @@ fn watchdog_fires_when_exec_is_pid_1() {
     }
 }
 
-/// The numbers of a process, from ours to its own.
+/// The PIDs of a process, from the test's PID namespace to its own.
 fn nspid_line(pid: Pid) -> String {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
     status.lines().find(|line| line.starts_with("NSpid:")).unwrap().to_owned()
 }
 
-/// Everybody of us: guardian, elector, and what stands before the work.
+/// The guardian, the elector, and Quorate's processes between them and the work.
 fn quorate_pids(tree: &ProcessTree) -> Vec<Pid> {
     let guardian = tree.agent.pid();
     let elector = elector(&tree.agent);
@@ -191,13 +191,13 @@ fn quorate_pids(tree: &ProcessTree) -> Vec<Pid> {
     [guardian, elector].into_iter().chain(below.filter(|pid| !work.contains(pid))).collect()
 }
 
-/// And the work.
+/// Quorate's processes and those of the work.
 fn all_pids(tree: &ProcessTree) -> Vec<Pid> {
     let work = tree.fixture.work_processes("one").into_iter().map(|process| process.pid);
     work.chain(quorate_pids(tree)).collect()
 }
 
-/// A family of which these have been frozen just after a renewal; nothing if there is no such freezer.
+/// Starts a process tree, and freezes the chosen processes just after a renewal. `None` if the freezer is unavailable.
 fn start_frozen(
     version: Version,
     name: &str,
@@ -271,7 +271,7 @@ fn guardian_kills_work_when_cgroup_v1_freezes_elector() {
     }
 }
 
-/// The same wherever there is no such freezer.
+/// Tests the guardian's kill on machines without a cgroup v1 freezer, too.
 #[test]
 #[ignore = "slow"]
 fn guardian_kills_work_when_elector_has_no_timer() {

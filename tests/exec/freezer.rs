@@ -16,14 +16,14 @@ pub enum Version {
     V2,
 }
 
-/// A control group; thawed and removed with its value.
+/// A control group; thawed and removed when dropped.
 pub struct Freezer {
     version: Version,
     path: PathBuf,
 }
 
 impl Freezer {
-    /// Nothing if there is no such control group to be made, which is told.
+    /// If such a control group cannot be created, reports that and returns `None`.
     pub fn new(version: Version, name: &str) -> Option<Self> {
         let mounts = fs::read_to_string("/proc/mounts").unwrap();
         let is_match = |line: &&str| {

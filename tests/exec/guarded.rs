@@ -10,7 +10,7 @@ use quorate_testkit::process::Process;
 use crate::harness::{ExecFixture, PROCESS_GROUP, STDERR_FILE, isolation_modes, send_signal};
 use crate::{LONG_TTL, TTL};
 
-/// Each would keep a channel of ours open, or let the work wait for signals in our stead.
+/// An inherited descriptor would keep one of Quorate's channels open, or let the work consume Quorate's signals.
 #[test]
 #[ignore = "slow"]
 fn command_inherits_no_extra_file_descriptors() {
@@ -49,7 +49,7 @@ fn standby_signalled_during_startup_exits_0() {
     }
 }
 
-/// Container engines hide parts of it, which a new one would show.
+/// Container engines mask parts of `/proc`, which a new mount would expose.
 #[test]
 fn masked_proc_disables_default_pid_namespace() {
     if isolation_modes().len() < 2 {
@@ -66,7 +66,7 @@ fn masked_proc_disables_default_pid_namespace() {
     }
 }
 
-/// As a careless supervisor leaves it: the kernel then reaps children itself, and nobody hears how they ended.
+/// A supervisor may leave SIGCHLD ignored. The kernel then reaps children itself, and discards their exit status.
 #[test]
 #[ignore = "slow"]
 fn exit_code_is_propagated_when_parent_ignores_sigchld() {

@@ -16,11 +16,11 @@ use tempfile::TempDir;
 
 use crate::{LONG_TTL, TTL};
 
-/// What keeps the descendants together.
+/// The options that isolate the work by a process group, without a PID namespace.
 pub const PROCESS_GROUP: [&str; 2] = ["--pid-namespace", "never"];
 pub const PID_NAMESPACE: [&str; 2] = ["--pid-namespace", "always"];
 
-/// What can be had here of the two.
+/// The options for each isolation mode that this machine supports: process group and PID namespace.
 pub fn isolation_modes() -> Vec<[&'static str; 2]> {
     static CAN_UNSHARE: LazyLock<bool> = LazyLock::new(|| {
         let made = Command::new("unshare").args(["--pid", "--mount", "--fork", "true"]).output();
@@ -33,7 +33,7 @@ pub fn isolation_modes() -> Vec<[&'static str; 2]> {
     if *CAN_UNSHARE { vec![PROCESS_GROUP, PID_NAMESPACE] } else { vec![PROCESS_GROUP] }
 }
 
-/// As much of both as fits in the ttl: a machine that is busy building kills late.
+/// The stop grace and the fence margin are as long as the TTL allows, because a busy machine kills late.
 pub const STOP_GRACE: Duration = Duration::from_millis(500);
 pub const FENCE_MARGIN: Duration = Duration::from_millis(500);
 /// Longer than the ttl.
@@ -152,26 +152,26 @@ impl ExecFixture {
         work
     }
 
-    /// When a member of the family last acted, by its own word.
+    /// The time of the last heartbeat that this process of the work has written.
     pub fn last_heartbeat(&self, name: &str) -> Duration {
         let bytes = fs::read(self.path(&format!("beat.{name}"))).unwrap();
         Duration::from_nanos(u64::from_le_bytes(bytes.try_into().unwrap()))
     }
 
-    /// Until when a candidate leads, by its status file; nothing where it does not.
+    /// The end of the candidate's lease according to its status file. `None` if it does not lead.
     pub fn lease_deadline(&self, identity: &str) -> Option<Duration> {
         let status: Value = serde_json::from_str(&self.read_file(&format!("status.{identity}"))).ok()?;
         status["bootDeadlineNs"].as_u64().map(Duration::from_nanos)
     }
 
-    /// Waits for a renewal to be written down, so that none comes for most of an interval: anyone who is stopped now has
-    /// told its last `until`.
+    /// Waits for a renewal in the status file. The next is then almost an interval away, so a candidate that is
+    /// suspended now has published its last `until`.
     pub fn wait_for_renewal(&self, identity: &str) {
         let before = self.lease_deadline(identity);
         eventually("a renewal", || self.lease_deadline(identity) > before);
     }
 
-    /// Waits until the condition holds. Answers until when the candidate led meanwhile, by its last renewal.
+    /// Waits until the condition holds. Returns until when the candidate led meanwhile, by its last renewal.
     pub fn lease_deadline_when(
         &self,
         identity: &str,
@@ -187,7 +187,8 @@ impl ExecFixture {
         until
     }
 
-    /// Waits until nothing of the work is left; none of these members acted at or after `until`, which is answered.
+    /// Waits until the work has exited, and asserts that `members` wrote no heartbeat at or after `until`. Returns
+    /// `until`.
     pub fn assert_work_ends_within_lease(&self, agent: &Agent, members: &[&str]) -> Duration {
         let identity = &agent.identity;
         let until = self
@@ -196,7 +197,6 @@ impl ExecFixture {
         until
     }
 
-    /// None of these members acted after `until`.
     pub fn assert_no_heartbeat_after(&self, until: Duration, agent: &Agent, members: &[&str]) {
         for name in members {
             let last = self.last_heartbeat(name);
@@ -218,7 +218,7 @@ impl ExecFixture {
         assert!(self.voters_held() <= may_be_held, "{log}");
     }
 
-    /// A command of `quorate` for the election of this stage, and what it prints.
+    /// Runs a `quorate` command for this fixture's election, and returns its output.
     pub fn run_cli(&self, arguments: &[&str]) -> String {
         stdout_of(quorate_with_long_timeout(arguments, &self.voters).arg("--election=orders"))
     }
@@ -232,7 +232,7 @@ impl ExecFixture {
         self.voters.servers.iter().filter(|server| is_held(server) || has_lease(server)).count()
     }
 
-    /// Waits until the work says that so many of it are there, by writing to a file.
+    /// Waits until the work has created this file.
     pub fn wait_for_file(&self, file: &str) {
         eventually(file, || self.path(file).exists());
     }
@@ -261,7 +261,8 @@ pub fn replace_atomically(path: &Path, text: &str) {
     fs::rename(path.with_extension("new"), path).unwrap();
 }
 
-/// A line for docs/design/benchmarks.md, seen with `--nocapture`: when somebody last acted, counted from an instant.
+/// A line for docs/design/benchmarks.md, seen with `--nocapture`: when the last heartbeat was written, counted from an
+/// instant.
 pub fn print_heartbeat_offset(name: &str, what: &str, last: Duration, instant: Duration) {
     let ms = (last.as_secs_f64() - instant.as_secs_f64()) * 1e3;
     let test = std::thread::current().name().unwrap_or_default().to_owned();
@@ -276,14 +277,14 @@ pub struct Process {
 }
 
 impl Process {
-    /// No more, or a corpse that waits for its parent.
+    /// Whether the process is gone, or a zombie.
     pub fn is_dead(&self) -> bool {
         let stat = fs::read_to_string(format!("/proc/{}/stat", self.pid)).unwrap_or_default();
         stat.rsplit_once(") ").is_none_or(|(_, rest)| rest.starts_with(['Z', 'X']))
     }
 }
 
-/// Who is in the family of `heartbeat_command.py`.
+/// The processes that `heartbeat_command.py` consists of.
 pub const TREE_MEMBERS: [&str; 4] = ["command", "child", "orphan", "apart"];
 
 /// A line of shell that becomes `heartbeat_command.py`.

@@ -1,4 +1,4 @@
-//! Work that fails its health checks makes its leader hand over and stand back.
+//! Work that fails its health checks makes its leader hand over and back off.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -23,7 +23,7 @@ fn runs(fixture: &ExecFixture) -> usize {
 const WORK_SCRIPT: &str =
     "trap 'rm -f ill; exit 143' TERM; echo $QUORATE_TERM >> terms; while :; do sleep 0.05; done";
 
-/// Falls ill, hands over, and is not elected again before the pause is over.
+/// Makes the health check fail. Asserts that the leader hands over, and is not elected again during the pause.
 fn fail_check_and_assert_backoff(fixture: &ExecFixture, agent: &Agent, pause_s: i64) {
     let before = runs(fixture);
     fs::write(fixture.path("ill"), "").unwrap();
@@ -154,7 +154,7 @@ fn start_period_ignores_failures_until_first_pass() {
     eventually("it hands over", || agent.status()["phase"] == "resigned");
 }
 
-/// Its time-out is longer than the drain, which it must not use up.
+/// The check's timeout is longer than the drain timeout, which the check must not use up.
 #[test]
 fn hung_health_check_does_not_block_shutdown() {
     let fixture = ExecFixture::new(LONG_TTL);

@@ -38,13 +38,14 @@ fn nightly_job_options() -> String {
     line.split_once(" -- ").unwrap().0.to_owned()
 }
 
-/// They need a ttl before they may vote, and a job that gives up before that never runs if they restart every day.
+/// Empty voters need a TTL before they may vote, and a job that gives up before that never runs if they restart every
+/// day.
 #[test]
 #[ignore = "slow"]
 fn help_example_job_runs_once_on_empty_voters() {
     let mut fixture = ExecFixture::new(TTL);
     fixture.voters = Voters::new(3);
-    // The stage gives this flag, too.
+    // The fixture gives this flag, too.
     let options = nightly_job_options().replace("--election report", "");
     let options: Vec<&str> = options.split_whitespace().collect();
     for nights in 1..=2 {
@@ -105,7 +106,7 @@ fn on_lost_exit_applies_during_min_hold() {
     assert_eq!(code, Some(75), "{log}");
 }
 
-/// Ends with 0 when it is asked to stop, as many programs do.
+/// Exits with 0 when it is asked to stop, as many programs do.
 const LONG_JOB: &str = "trap 'exit 0' TERM; echo begun >> runs; while :; do sleep 0.05; done";
 
 #[test]

@@ -48,9 +48,9 @@ mod work_state;
 
 use std::time::Duration;
 
-/// Long enough for a busy machine to renew in, short enough to wait for a lapse.
+/// Long enough for a busy machine to renew in, short enough to wait for a lease to expire.
 const TTL: Duration = Duration::from_secs(3);
 /// For tests in which no lease lapses: the machine may stall for seconds.
 const LONG_TTL: Duration = Duration::from_secs(10);
-/// Longer than any test waits: who waits for a lease to lapse is found out.
+/// Longer than any test's timeout, so that waiting for a lease to expire fails the test.
 const VERY_LONG_TTL: Duration = Duration::from_mins(2);

@@ -106,7 +106,7 @@ fn pod(fixture: &ExecFixture, name: &str, job_uid: &str, line: &str) -> Agent {
                 identity = value.replace("$(POD_NAME)", name).replace("$(JOB_UID)", job_uid);
             }
             Some(("--state-dir", _)) => options.extend(["--state-dir", &state_dir]),
-            // The stage gives this flag, too.
+            // The fixture gives this flag, too.
             Some(("--log-level", _)) => {}
             _ => options.push(word),
         }

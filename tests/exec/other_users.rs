@@ -9,7 +9,7 @@ use quorate_testkit::candidate::{Agent, Launch, boot_time, children, count, even
 use crate::LONG_TTL;
 use crate::harness::{ExecFixture, PID_NAMESPACE, PROCESS_GROUP, elector, isolation_modes, send_signal};
 
-/// Notes when it last acted, in seconds since the boot.
+/// Work that writes the time of its last heartbeat, in seconds since the boot.
 const WORK_SCRIPT: &str = "exec setpriv --reuid 65534 --regid 65534 --clear-groups \
     sh -c 'while read now _ </proc/uptime && echo $now >> acts; do sleep 0.02; done'";
 const WITHOUT_CAP_KILL: [&str; 5] = ["setpriv", "--bounding-set", "-kill", "--inh-caps", "-kill"];
@@ -125,7 +125,7 @@ fn pid_namespace_kills_work_of_other_user() {
     eventually("it works again", || count(&agent.log(), "command started") > 1);
 }
 
-/// As an ordinary user has it with sudo.
+/// Work cannot be killed if, for example, an ordinary user runs it with sudo.
 #[test]
 fn unkillable_work_warns_early_and_exits_at_lease_end() {
     if !is_root() {

@@ -16,7 +16,7 @@ use crate::probes::{assert_probe_passes, self_signed, start_with_probe};
 /// The message of gRPC for a healthy service.
 const SERVING: [u8; 7] = [0, 0, 0, 0, 2, 0x08, 1];
 
-/// Ends with the process. Returns its port.
+/// Starts a server that runs until the test process exits. Returns its port.
 fn server(has_tls: bool) -> u16 {
     let mut config = self_signed();
     config.alpn_protocols = vec![b"h2".to_vec()];

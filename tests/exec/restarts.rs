@@ -1,4 +1,4 @@
-//! `--on-exit restart`: a command that ends with 0 runs again under the same lease.
+//! `--on-exit restart`: a command that exits with 0 runs again under the same lease.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

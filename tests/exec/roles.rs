@@ -70,7 +70,7 @@ fn failed_or_hung_demotion_kills_command_before_next_promotion() {
     for demote in ["false", "sleep 1000"] {
         let fixture =
             if demote == "false" { ExecFixture::with_long_stop_grace() } else { ExecFixture::new(TTL) };
-        // A command that is started again is not promoted, and its acts must not count.
+        // A command that is started again is not promoted, and its heartbeats must not count.
         let node = format!("test -e ready && {{ {SERVER_SCRIPT}; }}; {}", heartbeat_command(""));
         let one = start(&fixture, "one", &[], demote, &node);
         one.wait_for_log("command promoted");

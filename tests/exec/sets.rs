@@ -16,7 +16,7 @@ use crate::harness::{FENCE_MARGIN, STOP_GRACE, quorate_with_long_timeout, replac
 /// Longer than in the other tests: each election has two more processes, which get the deadline from the one that renews.
 const TTL: Duration = Duration::from_secs(4);
 
-/// Keeps a file with its term while it runs, and says so if another one has it.
+/// Work that keeps a file with its term while it runs, and reports if another process has that file.
 const WORK_SCRIPT: &str = r#"
     own="$QUORATE_IDENTITY.$1"
     test "$1" = "$QUORATE_ELECTION" || echo "$1" >> wrong
@@ -25,7 +25,7 @@ const WORK_SCRIPT: &str = r#"
     echo "$QUORATE_TERM" > "$own"
     while :; do sleep 0.1; done"#;
 
-/// Writes down when it last acted, and does not handle SIGTERM.
+/// Work that writes heartbeats, and does not handle SIGTERM.
 const IGNORE_SIGTERM_SCRIPT: &str = r#"mkdir "$1" && cd "$1" && exec python3 "$BEATER""#;
 
 struct ExecFixture {
@@ -178,7 +178,7 @@ fn watchdog_restarts_only_affected_set_command() {
     assert_eq!(exec.terminate(), Some(0));
 }
 
-/// Reads its files anew at SIGHUP; the first of them cannot, and ends.
+/// Work that reloads at SIGHUP. The first command cannot, and exits.
 const RELOAD_SCRIPT: &str = r#"
     own="$QUORATE_IDENTITY.$1"
     trap 'rm "$own"; exit 0' TERM

@@ -19,7 +19,7 @@ fn process_tree(pid: Pid) -> Vec<Pid> {
     all
 }
 
-/// The work had its time, and the lease was released.
+/// Asserts that the work had time to stop, and that the lease was released.
 fn assert_graceful_exit(fixture: &ExecFixture, agent: Agent) {
     // Work that was signalled first must not have ended before `exec` gets its signal.
     assert_eq!(agent.wait_for_log("stopping the work")[0]["reason"], "resigned");
@@ -35,7 +35,7 @@ fn assert_graceful_exit(fixture: &ExecFixture, agent: Agent) {
     }
 }
 
-/// As systemd and Heroku do.
+/// systemd and Heroku send SIGTERM to all processes.
 #[test]
 #[ignore = "slow"]
 fn sigterm_to_all_processes_counts_once() {

@@ -57,7 +57,7 @@ fn run_reads_health_variables_and_ignores_exec_variables() {
     eventually("the check runs", || fixture.path("checked").exists());
 }
 
-/// The unit does not restart after 64.
+/// The systemd unit does not restart after exit code 64.
 #[test]
 fn invalid_variable_is_named_and_exits_64() {
     for (name, value, flag, code, expected) in [

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::namespace::{TestNamespace, object};
 
-/// Cluster-wide, gone however the test ends.
+/// A cluster-wide policy, deleted when dropped.
 struct Policy<'a>(&'a TestNamespace, String);
 
 impl<'a> Policy<'a> {

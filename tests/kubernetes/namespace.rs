@@ -22,7 +22,7 @@ use tokio::runtime::Runtime;
 
 pub const TTL: Duration = Duration::from_secs(2);
 pub const ROLE_LABEL: &str = "quorate.dev/role";
-/// Every gate there is.
+/// The settings that enable every publisher.
 pub const ALL_PUBLISHERS: [(&str, &str); 7] = [
     ("QUORATE_GATES_POD_LABEL_ENABLED", "true"),
     ("QUORATE_GATES_ENDPOINT_SLICE_ENABLED", "true"),
@@ -52,7 +52,7 @@ impl<K> Namespaced for K where
 {
 }
 
-/// A namespace, gone with everything in it however the test ends.
+/// A namespace for one test, deleted with its contents when dropped.
 pub struct TestNamespace {
     pub name: String,
     pub client: Client,
@@ -81,7 +81,7 @@ impl TestNamespace {
         self.runtime.block_on(future)
     }
 
-    /// Alongside everything else, until the test ends.
+    /// Runs a task in the background until the test ends.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         drop(self.runtime.spawn(task));
     }
@@ -97,7 +97,7 @@ impl TestNamespace {
         self.try_create(value).unwrap()
     }
 
-    /// None where the API server wants no such object.
+    /// `None` if the API server rejects the object.
     pub fn try_create<K: Namespaced>(&self, value: Value) -> Option<K> {
         match self.block_on(self.api().create(&PostParams::default(), &object::<K>(value))) {
             Err(kube::Error::Api(status)) if status.code == 422 => None,
@@ -112,13 +112,13 @@ impl TestNamespace {
             "containers": [{"name": "quorate", "image": "quorate:none"}]}}))
     }
 
-    /// The Service without selector that the gates write for.
+    /// The Service without selector that the publishers write for.
     pub fn service(&self, name: &str) -> Service {
         self.create(json!({"metadata": {"name": name}, "spec": {
             "ports": [{"name": "http", "port": 80, "targetPort": 9797}]}}))
     }
 
-    /// With the rights of one of `deploy/rbac`; answers a kubeconfig with its token.
+    /// Creates an account with the permissions of one tier of `deploy/rbac`. Returns a kubeconfig with its token.
     pub fn account(&self, tier: &str) -> PathBuf {
         let path = format!("{}/deploy/rbac/{tier}.yaml", env!("CARGO_MANIFEST_DIR"));
         let text = std::fs::read_to_string(path)
@@ -154,7 +154,7 @@ impl TestNamespace {
         path
     }
 
-    /// As somebody with this kubeconfig.
+    /// A client that uses this kubeconfig.
     pub fn client_of(&self, kubeconfig: &std::path::Path) -> Client {
         let config = Kubeconfig::read_from(kubeconfig).unwrap();
         let config =
@@ -195,7 +195,7 @@ impl TestNamespace {
         place.iter().chain(publishers).fold(launch, |launch, (name, value)| launch.environment(name, value))
     }
 
-    /// A candidate with every gate in this pod, once all of them show it.
+    /// Starts a candidate with every publisher in this pod, and waits until all show it as the leader.
     pub fn start_published_leader(&self, voters: &Voters, pod: &Pod, kubeconfig: &std::path::Path) -> Agent {
         let name = pod.metadata.name.as_deref().unwrap();
         let candidate = self.launch(voters, pod, kubeconfig, &ALL_PUBLISHERS).start();
@@ -203,7 +203,7 @@ impl TestNamespace {
         candidate
     }
 
-    /// The leader and its standby, with every gate, in pods `a` and `b`.
+    /// The leader and its standby, with every publisher, in pods `a` and `b`.
     pub fn start_leader_and_standby(&self, voters: &Voters) -> (Agent, Agent) {
         let full = self.account("full");
         let pods = ["a", "b"].map(|name| self.pod(name));
@@ -227,7 +227,7 @@ impl TestNamespace {
         label(&self.get_pod(name)) == Some("leader".to_owned())
     }
 
-    /// By the label and the endpoints.
+    /// Whether the label and the endpoints show this pod as the leader.
     pub fn is_published(&self, name: &str) -> bool {
         self.has_label(name) && self.routed_pod().as_deref() == Some(name)
     }
@@ -266,7 +266,7 @@ impl Drop for TestNamespace {
     }
 }
 
-/// Where the pod would be.
+/// The IP address that the pod would have.
 pub fn address(pod: &str) -> String {
     format!("10.9.8.{}", pod.bytes().next_back().unwrap())
 }

@@ -7,7 +7,7 @@ use quorate_testkit::candidate::{Voters, count, eventually};
 
 use crate::namespace::{TTL, TestNamespace};
 
-/// Starts it again, however the test ends.
+/// Starts the API server again when dropped.
 struct Outage(String);
 
 impl Outage {

@@ -94,7 +94,7 @@ fn time_limit(is_last: bool) -> Duration {
     if is_last { Duration::from_millis(500) } else { TEST_TIMEOUT }
 }
 
-/// Watched by the API server's own order of events.
+/// Uses the API server's own order of events.
 #[test]
 fn handover_never_publishes_two_leaders() {
     let voters = Voters::warmed_up(3, TTL);

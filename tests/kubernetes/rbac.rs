@@ -1,4 +1,4 @@
-//! Each tier of `deploy/rbac`, with a token of its own: it permits what its gate needs, and nothing else.
+//! Each tier of `deploy/rbac`, with a token of its own: it permits what its publisher needs, and nothing else.
 
 use std::path::Path;
 
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::namespace::{ALL_PUBLISHERS, TTL, TestNamespace, annotation, object};
 
-/// What somebody with a token might try, and whether the API server let it.
+/// Tries several operations with this client, and returns whether the API server allowed each.
 fn attempts(namespace: &TestNamespace, client: &Client) -> Vec<(&'static str, bool)> {
     let pods = api::<Pod>(namespace, client);
     let leases = api::<Lease>(namespace, client);
@@ -116,7 +116,7 @@ fn assert_rbac_tier(
     assert_cannot_change_image(&namespace, &account);
 }
 
-/// The status is not a way to what runs.
+/// Permission to write a pod's status must not allow changing its image.
 fn assert_cannot_change_image(namespace: &TestNamespace, account: &Path) {
     let pods: Api<Pod> = Api::namespaced(namespace.client_of(account), &namespace.name);
     let image = json!({"spec": {"containers": [{"name": "quorate", "image": "evil"}]}});

@@ -15,7 +15,7 @@ use crate::namespace::{ALL_PUBLISHERS, TTL, TestNamespace, endpoint_pod, label};
 
 /// Enough to see that every change arrives; `ROUNDS=60` measures (docs/design/benchmarks.md).
 const DEFAULT_ROUNDS: usize = 3;
-/// Elected → shown, asked for in all but one in a hundred; of so few rounds that is every one.
+/// The target for the 99th percentile from election to publication. With so few rounds, that is the maximum.
 const TARGET_LATENCY: Duration = Duration::from_millis(60);
 
 type PodObservation = (SystemTime, String);
@@ -25,7 +25,7 @@ fn now() -> SystemTime {
     SystemTime::UNIX_EPOCH + Duration::from_micros(quorate_host::clock::now().wall_us)
 }
 
-/// Everybody who wears the label, and everybody whom the slice names, as a watcher sees them.
+/// Watches which pods have the leader label, and which are in the `EndpointSlice`.
 fn watch(namespace: &TestNamespace) -> (mpsc::Receiver<PodObservation>, mpsc::Receiver<PodObservation>) {
     let (labels, labelled) = mpsc::channel();
     let (slices, routed) = mpsc::channel();

@@ -54,7 +54,7 @@ impl Program {
         Self { process, lines }
     }
 
-    /// The next line that begins so, whatever comes before.
+    /// Skips to the next line that starts with `beginning`.
     pub fn line(&self, beginning: &str) -> String {
         loop {
             let line = self.lines.recv_timeout(WAIT_TIMEOUT).unwrap();

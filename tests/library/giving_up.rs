@@ -22,7 +22,7 @@ fn may_work_turns_permanently_false_before_lease_ends() {
     });
 }
 
-/// As in a program that blocks its only thread: nobody is there to take the leadership back.
+/// If a program blocks its only thread, no task can run to revoke the leadership.
 #[test]
 fn leadership_expires_while_runtime_is_blocked() {
     let servers = Servers::warmed_up(3, TTL);

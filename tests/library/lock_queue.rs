@@ -17,7 +17,7 @@ fn lock(voters: &Voters) -> LockBuilder {
     voters.lock("orders").ttl(TTL).wait(WAIT_TIMEOUT)
 }
 
-/// How many are in the queues at these voters. On a busy machine a waiter may have gone on to the second one.
+/// How many waiters are in the queues at these voters. On a busy machine a waiter may have gone on to the second one.
 fn queued(servers: &[LocalServer]) -> usize {
     let queue = |server: &LocalServer| server.command(&["GET", "quorate:{orders}:queue"]).unwrap();
     servers.iter().map(|server| queue(server).matches(' ').count()).sum()

@@ -29,11 +29,11 @@ use std::time::Duration;
 use quorate::{Election, ElectionBuilder, Leadership, Voters};
 use quorate_testkit::candidate::Voters as Servers;
 
-/// Long enough for a busy machine to renew in, short enough to wait for a lapse.
+/// Long enough for a busy machine to renew in, short enough to wait for a lease to expire.
 const TTL: Duration = Duration::from_secs(3);
 /// For tests that wait for no lapse. A single try of a lock takes up to a fifth of it.
 const LONG_TTL: Duration = Duration::from_mins(2);
-/// More than a voter on a busy machine takes, which is what is not tested here.
+/// Longer than a voter takes on a busy machine. These tests are not about voter timeouts.
 const VOTER_TIMEOUT: Duration = Duration::from_millis(500);
 /// Longer than anything that is waited for here.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -56,7 +56,7 @@ async fn elected(election: &mut Election) -> Leadership {
     with_timeout(election.campaign()).await.unwrap()
 }
 
-/// The outcome, or the end of the test.
+/// Awaits the future, and fails the test if it times out.
 async fn with_timeout<T>(outcome: impl Future<Output = T>) -> T {
     tokio::time::timeout(WAIT_TIMEOUT, outcome).await.unwrap()
 }

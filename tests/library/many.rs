@@ -90,7 +90,7 @@ fn independent_elections_share_one_connection_per_voter() {
     });
 }
 
-/// When a candidate was asked whether it leads, and said yes in this term by the second instant.
+/// The term in which a candidate claimed to lead, and the times before and after the check.
 type LeaderSample = (u64, Duration, Duration);
 
 #[test]

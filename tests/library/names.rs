@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 
 use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, with_timeout};
 
-/// What is left of released names: no key and no field but those that they share, once their notes have expired.
+/// Whether released names have left only their shared keys and fields, once their notes have expired.
 fn is_clean(server: &LocalServer) -> bool {
     let fields = server.command(&["HKEYS", "quorate:memory"]).unwrap();
     let keys = server.command(&["KEYS", "*"]).unwrap();
@@ -20,7 +20,7 @@ fn is_clean(server: &LocalServer) -> bool {
         && fields.lines().all(|field| field.starts_with(':'))
 }
 
-/// Voters that have been watched for long, and write down what they are asked.
+/// Voters that can vote at once, and record their commands in the slow log.
 fn servers_with_slowlog() -> Servers {
     let servers = Servers::warmed_up(3, MAX_TTL);
     for server in &servers.servers {
@@ -38,7 +38,7 @@ fn assert_elected_in_three_round_trips(elect: impl Fn(&Servers)) {
     assert!(tries.len() < 5, "{tries:?}");
 }
 
-/// What each voter was asked first, if it was more than that.
+/// Fails with each voter's first requests unless a majority got `observe`, `grant` and `confirm`.
 fn check_first_requests(elect: impl Fn(&Servers)) -> Result<(), Vec<Vec<String>>> {
     const REQUESTS: [&str; 5] = ["observe", "join", "grant", "confirm", "release"];
     let servers = servers_with_slowlog();
@@ -91,7 +91,7 @@ fn released_election_leaves_no_key_or_record() {
     eventually("nothing is left", || servers.servers.iter().all(is_clean));
 }
 
-/// Of any number of names a voter keeps no more than of some thousand.
+/// However many names are released, a voter stores no more than it does for a few thousand.
 #[test]
 #[ignore = "takes long"]
 fn released_names_use_bounded_voter_memory() {

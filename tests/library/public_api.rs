@@ -67,7 +67,7 @@ fn identifiers(tokens: TokenStream) -> BTreeSet<String> {
     tokens.into_iter().flat_map(of_one).collect()
 }
 
-/// The compiler makes most of this test.
+/// The compiler does most of the checking.
 #[test]
 #[deny(warnings)]
 fn released_aliases_compile_without_warnings() {
@@ -188,12 +188,12 @@ fn render_public_api() -> String {
     prettyplease::unparse(&File { items, ..parse_quote!() })
 }
 
-/// Second names, and all else that the root does not merely export from another crate.
+/// True for aliases, and all else that the root does not merely export from another crate.
 fn is_defined_at_root(item: &Item) -> bool {
     !matches!(item, Item::Use(ItemUse { tree: UseTree::Path(path), .. }) if path.ident != "self")
 }
 
-/// The type as others see it.
+/// The public part of a type's definition.
 fn definition(item: &Item, name: &str) -> Option<Item> {
     match item {
         Item::Struct(item) if item.ident == name => {
@@ -237,7 +237,7 @@ fn public(fields: &FieldsNamed) -> FieldsNamed {
     fields
 }
 
-/// What can be called on it, without what happens then; of a trait, that it is there.
+/// The signatures of a type's public methods. For a trait implementation, only its header.
 fn implementation(item: &Item, name: &str) -> Option<Item> {
     let Item::Impl(item) = item else { return None };
     let Type::Path(path) = &*item.self_ty else { return None };
@@ -269,7 +269,7 @@ fn is_public(visibility: &Visibility) -> bool {
     matches!(visibility, Visibility::Public(_))
 }
 
-/// Attributes that a user of the item feels.
+/// The attributes that affect users of the item.
 fn api_attributes(attributes: Vec<Attribute>) -> Vec<Attribute> {
     let affects_api = |attribute: &Attribute| {
         ["derive", "non_exhaustive", "must_use"].iter().any(|felt| attribute.path().is_ident(felt))

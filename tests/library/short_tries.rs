@@ -120,7 +120,8 @@ fn job_on_other_host_resumes_wait_of_previous_job() {
     assert!(reported[0]["wait_ms"].as_u64().unwrap() > 4_000, "{reported:?}");
 }
 
-/// Its turn in the queue comes at about the moment at which it gives up, so a single try would seldom show a fault.
+/// The job's turn in the queue comes at about the moment at which it gives up, so a single try would seldom show a
+/// fault.
 #[test]
 #[ignore = "takes long"]
 fn skipped_job_always_logs_retry_time() {

@@ -21,7 +21,7 @@ struct Stream {
 }
 
 impl Stream {
-    /// Writes so many more messages to each shard.
+    /// Writes `count` more messages to each shard.
     fn write(&mut self, count: usize) {
         let first = self.written + 1;
         let last = self.written + count;

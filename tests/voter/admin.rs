@@ -36,7 +36,7 @@ impl Administer for VoterFixture {
         self.scope = Scope::new("quorate", election, NAMES, "a");
     }
 
-    /// As a program of format 1 leaves it.
+    /// Writes a record as a program of format 1 does.
     fn write_format_1_record(&self, election: &str, voters: &str) -> String {
         let key = format!("quorate:{{{election}}}:record");
         let fields =

@@ -47,7 +47,7 @@ fn is_observation(reply: &Reply) -> bool {
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Repeats a request, as a candidate does, until it is true.
+/// Repeats a request, as a candidate does, until `is_done` returns true.
 async fn repeat_until(what: &str, is_done: impl AsyncFn() -> bool) {
     let begun = Instant::now();
     while !is_done().await {

@@ -68,7 +68,7 @@ struct ServerAndModel {
     model: VoterModel,
     trust: TrustServers,
     version: Version,
-    /// Another one only after a restart, and where it becomes a primary or a replica.
+    /// Changes only when the server restarts, or becomes a primary or a replica.
     run: ServerRunId,
     primary: bool,
     time_us: u64,
@@ -76,7 +76,7 @@ struct ServerAndModel {
     seen: [Option<Observation>; 2],
     /// What the clocks of all hosts show.
     host_ms: u64,
-    /// The kinds of answer that were compared.
+    /// The kinds of response that were compared.
     covered_responses: BTreeSet<String>,
 }
 
@@ -360,7 +360,7 @@ fn high_water(step: Step, seen: Option<Observation>) -> Option<VersionHighWaterM
     Some(VersionHighWaterMark { instance: seen.instance, version })
 }
 
-/// Every answer there is.
+/// Every kind of response.
 const EXPECTED_RESPONSES: [&str; 19] = [
     "Amnesia",
     "Confirmed",
@@ -409,7 +409,7 @@ fn maybe_corrupt(mut seen: RecordVersion, choice: u8) -> RecordVersion {
     seen
 }
 
-/// Whether two answers are the same but for the time that the test itself took.
+/// Whether two responses are the same but for the time that the test itself took.
 fn responses_match(real: VoterResponse, model: VoterResponse) -> bool {
     let left = |response| match response {
         VoterResponse::Observed(Observation { key: LeaseKey::Holders { left }, .. }) => Some(left),
@@ -464,7 +464,7 @@ fn server_life(rig: &VoterFixture) -> ServerRunId {
     format!("{} {}", field("server", "run_id"), field("replication", "master_replid")).parse().unwrap()
 }
 
-/// Takes so many sequences of steps, each on a voter without data. Returns the kinds of answer that were compared.
+/// Runs random sequences of steps, each on an empty voter. Returns the kinds of response that were compared.
 fn run_random_sequences(
     pair: ServerAndModel,
     cases: u32,

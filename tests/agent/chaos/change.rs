@@ -12,7 +12,7 @@ use crate::chaos::fixture::{CANDIDATES, ChaosFixture, TTL, VOTERS};
 const REDUCED_VOTERS: usize = 3;
 
 pub struct VoterChange {
-    /// `None` if it was killed.
+    /// `None` if the command was killed.
     command: Option<Process>,
     lockers: [Locker; 2],
 }
@@ -48,7 +48,7 @@ impl VoterChange {
         Self { command, lockers }
     }
 
-    /// After the storm. Leaves the candidates with only the new list.
+    /// Completes the change after the storm. Leaves the candidates with only the new list.
     pub fn finish(self, fixture: &mut ChaosFixture, holds: &LockHistory) {
         match self.command {
             Some(mut command) => assert!(command.wait().unwrap().success()),

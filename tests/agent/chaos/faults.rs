@@ -12,7 +12,6 @@ use quorate_testkit::candidate::{boot_time, eventually, since};
 
 use crate::chaos::fixture::{CANDIDATES, ChaosFixture, TTL, VOTERS};
 
-/// A fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
     VoterKilled { voter: usize, memory_is_lost: bool },
@@ -55,7 +54,7 @@ impl Fault {
         }
     }
 
-    /// What one fault at a time is enough for.
+    /// Faults with the same key are never active at the same time.
     fn conflict_key(self) -> usize {
         match self {
             Self::VoterKilled { voter, .. }
@@ -142,7 +141,7 @@ impl Fault {
     }
 }
 
-/// The same numbers for the same seed.
+/// A seeded, deterministic random number generator.
 pub struct Rng(u64);
 
 impl Rng {
@@ -191,7 +190,7 @@ impl Rng {
     }
 }
 
-/// How many of each kind there were.
+/// The number of injected faults of each kind.
 pub type FaultCounts = BTreeMap<&'static str, usize>;
 
 /// Injects faults for a while, several at a time, and ends them all.

@@ -21,7 +21,7 @@ pub const VOTERS: usize = 5;
 pub const CANDIDATES: usize = 3;
 /// Long enough for a busy machine to renew in.
 pub const TTL: Duration = Duration::from_secs(2);
-/// Of every candidate: each has a host for itself.
+/// All candidates use this port, each on its own host.
 const PORT: u16 = 8080;
 const VERSIONS: [Version; 3] = [Version::Redis70, Version::Valkey81, Version::Redis62];
 
@@ -29,7 +29,7 @@ const VERSIONS: [Version; 3] = [Version::Redis70, Version::Valkey81, Version::Re
 pub struct Voter {
     pub server: LocalServer,
     pub replica: LocalServer,
-    /// Where candidates find it.
+    /// The address at which candidates reach the voter.
     pub address: Forwarder,
     pub wall_clock: WallClock,
     pub host: Host,
@@ -50,14 +50,14 @@ impl Voter {
         Self { server, replica, address, wall_clock, host, _directory: directory }
     }
 
-    /// The address moves to the replica, which knows nothing of what the primary was told last.
+    /// Moves the address to the replica, which lacks the primary's latest writes.
     pub fn fail_over(&self) {
         self.replica.replicate(None).unwrap();
         std::thread::sleep(TTL / 10);
         self.address.redirect(self.replica.port());
     }
 
-    /// And back.
+    /// Undoes [`Self::fail_over`].
     pub fn fail_back(&self) {
         replicate_and_wait(&self.server, &self.replica);
         self.server.replicate(None).unwrap();
@@ -65,7 +65,8 @@ impl Voter {
         self.replica.replicate(Some(&self.server)).unwrap();
     }
 
-    /// It may vote, and nothing is left that would make it forget: a replica that comes back gives its primary a new history.
+    /// Whether the voter may vote, and no data loss is pending. A returning replica gives its primary a new replication
+    /// history, which counts as one.
     fn is_stable_member(&self) -> bool {
         let info = |section, name: &str| {
             let page = self.server.command(&["INFO", section]).unwrap();
@@ -97,7 +98,6 @@ impl Candidate {
     }
 }
 
-/// Everything.
 pub struct ChaosFixture {
     pub candidates: Vec<Candidate>,
     pub voters: Vec<Voter>,
@@ -109,12 +109,12 @@ pub struct ChaosFixture {
     pub former: usize,
     /// Whether the voters have changed in this round.
     pub has_changed_voters: bool,
-    /// The terms that ended processes had given up.
+    /// The terms that exited processes had released early.
     released_early: BTreeSet<u64>,
 }
 
 impl ChaosFixture {
-    /// Voters that never heard of the election, and candidates that have just started.
+    /// Starts empty voters and new candidates.
     pub fn new() -> Self {
         let voters = (0..VOTERS).map(Voter::new).collect();
         let candidates = (0..CANDIDATES).map(Candidate::new).collect();
@@ -131,7 +131,7 @@ impl ChaosFixture {
         fixture
     }
 
-    /// Where candidates answer, whether or not they run.
+    /// The candidates' HTTP addresses, whether or not they are running.
     pub fn addresses(&self) -> Vec<(String, SocketAddr)> {
         let address = |host: &Host| SocketAddr::new(host.watched_address().parse().unwrap(), PORT);
         self.candidates.iter().map(|it| (it.identity.clone(), address(&it.host))).collect()
@@ -155,7 +155,7 @@ impl ChaosFixture {
         }
     }
 
-    /// It is gone at once, or hands over first.
+    /// Kills the candidate or, with `hands_over`, stops it gracefully.
     pub fn stop_candidate(&mut self, candidate: usize, hands_over: bool) {
         let Some(agent) = self.candidates[candidate].agent.take() else { return };
         let begun = boot_time();
@@ -177,7 +177,7 @@ impl ChaosFixture {
         terms
     }
 
-    /// What either of them sends to the other is lost, or both.
+    /// Drops packets from the candidate to the voter (`there`), the other way (`back`), or both.
     pub fn cut(&self, candidate: usize, voter: usize, there: bool, back: bool) {
         self.for_each_direction(candidate, voter, there, back, Host::cut);
     }
@@ -204,7 +204,7 @@ impl ChaosFixture {
         }
     }
 
-    /// `quorate reset`, on the host of a candidate: it refuses where it sees one.
+    /// Starts `quorate reset` on a candidate's host. The command refuses if it sees a running candidate.
     pub fn begin_reset(&mut self, candidate: usize) {
         // Two at a time would see each other's changes, and refuse.
         drop(self.end_reset());
@@ -255,7 +255,7 @@ impl ChaosFixture {
         self.voters[voter].server.restart(memory).unwrap();
     }
 
-    /// Until then a further amnesia might be one of a majority.
+    /// Before this returns, one more data loss could leave a majority without its data.
     pub fn wait_for_stable_members(&self) {
         for voter in &self.voters[..self.present] {
             eventually("every voter is a member again", || voter.is_stable_member());

@@ -11,7 +11,7 @@ use crate::chaos::stalls::Stalls;
 
 pub const VIOLATION: &str = "no leader while a majority is healthy";
 
-/// For new connections, and for attempts that collide and wait for the timeout of a silent voter.
+/// Extra time for new connections, and for attempts that collide and wait for the timeout of a silent voter.
 const ELECTION_ALLOWANCE: Duration = TTL.saturating_mul(2);
 
 /// A leader, and how long the test has waited for it.
@@ -20,12 +20,13 @@ pub struct Elected {
     pub took: Duration,
 }
 
-/// After any faults. A voter that lost its data may cost two waits, and the ballot of a dead leader one more.
+/// Waits for a leader after any faults. A voter that lost its data may cost two waits, and the ballot of a dead leader
+/// one more.
 pub fn leader(fixture: &ChaosFixture, stalls: &Stalls) -> Elected {
     wait(fixture, stalls, None, 3 * observer_wait(TTL))
 }
 
-/// While the former leader is still down. Only its lease has to expire.
+/// Waits for a successor while the former leader is still down. Only its lease has to expire.
 pub fn successor(fixture: &ChaosFixture, stalls: &Stalls, former: usize) -> Elected {
     wait(fixture, stalls, Some(former), observer_wait(TTL))
 }

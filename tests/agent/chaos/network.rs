@@ -17,7 +17,6 @@ const UNUSED_MAC: &str = "02:00:00:00:00:01";
 /// Set for a test that runs in its own namespace. It names a file to create when the test has passed.
 const PASS_FILE_VARIABLE: &str = "CHAOS_INSIDE";
 
-/// One host.
 pub struct Host {
     holder: Process,
     number: usize,
@@ -45,7 +44,7 @@ impl Host {
         host
     }
 
-    /// Until then it is still in our namespace.
+    /// A host's process starts in the test's namespace.
     fn wait_for_own_namespace(&self) {
         let namespace = |process: &str| std::fs::read_link(format!("/proc/{process}/ns/net")).unwrap();
         let ours = namespace("self");
@@ -53,22 +52,22 @@ impl Host {
         quorate_testkit::candidate::eventually("a namespace of its own", || namespace(&theirs) != ours);
     }
 
-    /// Over which candidates and voters speak.
+    /// The address that candidates and voters use.
     pub fn address(&self) -> String {
         format!("10.77.0.{}", self.number)
     }
 
-    /// Over which the observer asks.
+    /// The address that the observer uses.
     pub fn watched_address(&self) -> String {
         format!("10.78.0.{}", self.number)
     }
 
-    /// What makes a program run here: a program and its arguments.
+    /// The program and arguments that run a command on this host.
     pub fn nsenter_command(&self) -> (&'static str, [String; 2]) {
         ("nsenter", [format!("--net=/proc/{}/ns/net", self.holder.id()), "--".to_owned()])
     }
 
-    /// A program that runs another one here.
+    /// A wrapper that runs `program` on this host.
     pub fn program(&self, directory: &Path, program: &Path) -> PathBuf {
         let (enter, [namespace, end]) = self.nsenter_command();
         let path = directory.join(format!("on-host-{}", self.number));
@@ -77,12 +76,12 @@ impl Host {
         path
     }
 
-    /// Nothing that it sends to the other one arrives.
+    /// Drops all packets from this host to `other`.
     pub fn cut(&self, other: &Self) {
         self.edit_neighbour_entry("replace", other);
     }
 
-    /// It arrives again.
+    /// Undoes [`Self::cut`].
     pub fn repair(&self, other: &Self) {
         self.edit_neighbour_entry("del", other);
     }
@@ -94,7 +93,7 @@ impl Host {
         self.run(&[&["ip", "neigh", verb, &address], &wrong[..]].concat());
     }
 
-    /// Does something here, on a thread of its own; what it opens and starts stays here.
+    /// Runs `work` on a thread in this host's namespace. Its sockets and child processes stay in that namespace.
     pub fn on_thread<T: Send>(&self, work: impl FnOnce() -> T + Send) -> T {
         let namespace = File::open(format!("/proc/{}/ns/net", self.holder.id())).unwrap();
         let enter_and_work = || {

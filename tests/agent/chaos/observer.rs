@@ -15,15 +15,14 @@ use crate::chaos::fixture::TTL;
 use crate::chaos::readiness::{self, ReadinessLoss};
 use crate::chaos::resource::{FencedWrite, Resource};
 
-/// A watch is begun anew after so long: its first event is computed between request and response.
+/// A watch restarts after this time: its first event is computed between request and response.
 const WATCH_DURATION: Duration = Duration::from_millis(500);
-/// How long a watch waits for a line before it looks whether it is over.
+/// How long a watch waits for a line before it checks whether to stop.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// Between two acts of one worker, and between two tries to watch.
+/// The pause between a worker's writes, and between attempts to watch.
 const PAUSE: Duration = Duration::from_millis(10);
-/// Of so many acts one is late …
+/// One write in this many is delayed.
 const LATE_WRITE_EVERY: usize = 16;
-/// … by so much.
 const LATE_WRITE_DELAY: Duration = TTL.saturating_mul(2);
 
 /// Polls all candidates from all sides.
@@ -38,7 +37,7 @@ pub struct Observer {
 }
 
 impl Observer {
-    /// Of the candidates that are, or will be, at these addresses.
+    /// Observes the candidates that are, or will be, at these addresses.
     pub fn at(candidates: &[(String, SocketAddr)], resource: &Arc<Resource>) -> Self {
         let should_stop = Arc::new(AtomicBool::new(false));
         let events = Arc::new(AtomicUsize::new(0));
@@ -122,7 +121,7 @@ fn watch(
     reported
 }
 
-/// An event that tells that this candidate leads. It was told after the watch had begun.
+/// Parses an event that shows this candidate as the leader. The event was sent after `begun`.
 fn leads(line: &[u8], identity: &str, begun: Duration) -> Option<LeaderSample> {
     let data: serde_json::Value = serde_json::from_slice(line.strip_prefix(b"data: ")?).ok()?;
     let validity = Duration::from_millis(data["validityRemainingMs"].as_u64()?);
@@ -138,7 +137,7 @@ fn leads(line: &[u8], identity: &str, begun: Duration) -> Option<LeaderSample> {
     })
 }
 
-/// Acts as long as it is told that it may; some of it arrives late.
+/// Writes to the resource while the candidate reports that it leads. Some writes arrive late.
 fn work(identity: &str, address: SocketAddr, resource: &Resource, should_stop: &AtomicBool) {
     let mut late: Vec<FencedWrite> = Vec::new();
     for nth in 0_usize.. {

@@ -1,7 +1,7 @@
 //! Readiness does not flap.
 //!
 //! `/readyz` stays 200 under every fault until the process is ended. `/readyz?role=leader` stays 200 while there is no
-//! fault, the machine does not stall, and the leader gets processor time.
+//! fault, the machine does not stall, and the leader gets CPU time.
 
 use std::net::SocketAddr;
 use std::ops::Range;

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use quorate_testkit::candidate::boot_time;
 
-/// Something that a candidate does because it was said to lead.
+/// A write that a worker sends because its candidate reported that it leads.
 #[derive(Clone, Debug)]
 pub struct FencedWrite {
     pub identity: String,
     pub term: u64,
-    /// When the request was sent whose answer allowed it.
+    /// When the request was sent whose response allowed the write.
     pub requested_at: Duration,
 }
 
@@ -30,15 +30,15 @@ struct ResourceState {
     refused: usize,
 }
 
-/// Shared by all who act.
+/// The resource that all workers write to.
 #[derive(Debug, Default)]
 pub struct Resource(Mutex<ResourceState>);
 
 impl Resource {
-    /// An act arrives.
+    /// Receives a write, and refuses it if a larger term has been claimed.
     ///
-    /// It is refused where a larger term was claimed. That is right, if it came late: the one that was asked when the larger
-    /// term had been claimed already must not have said that it leads.
+    /// That may happen only to a delayed write. A candidate that is asked after the larger term was claimed must not
+    /// report that it leads.
     pub fn take(&self, act: &FencedWrite) {
         let mut taken = self.0.lock().unwrap();
         let larger = taken.claims.range(act.term + 1..).map(|(term, claim)| (*term, claim.since));
@@ -53,7 +53,7 @@ impl Resource {
         assert_eq!(claim.identity, act.identity, "two leaders of term {}", act.term);
     }
 
-    /// How many acts were taken, and how many refused.
+    /// The numbers of accepted and of refused writes.
     pub fn counts(&self) -> (usize, usize) {
         let taken = self.0.lock().unwrap();
         (taken.acts, taken.refused)

@@ -15,10 +15,11 @@ use crate::chaos::fixture::TTL;
 const TICK: Duration = Duration::from_millis(10);
 /// A request to a voter and its response wake up about this many threads, and each may be delayed.
 const WAKE_UPS: u32 = 8;
-/// So many shorter delays fit into the voter timeout of 400 ms.
+/// [`WAKE_UPS`] shorter delays fit into the voter timeout of 400 ms.
 const MIN_STALL: Duration = Duration::from_millis(50);
 
-/// One thread per processor, because the host of a virtual machine can stall a single one. They end with this value.
+/// One thread per processor, because the host of a virtual machine can stall a single one. They stop when this is
+/// dropped.
 pub struct Stalls(Vec<Arc<Mutex<Processor>>>);
 
 struct Processor {

@@ -10,7 +10,7 @@ use quorate_testkit::candidate::{Agent, Launch, Voters};
 use quorate_testkit::process::{Process, stdout_of};
 use tempfile::TempDir;
 
-/// These save processor time in a short run, and leave no file behind.
+/// These save CPU time in a short run, and leave no file behind.
 const JVM_OPTIONS: [&str; 3] = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"];
 
 #[derive(Clone, Copy, PartialEq)]
@@ -75,7 +75,7 @@ impl Clients {
         Process(self.command(program, agent.address).env("QUORATE_SOCKET", &agent.identity).spawn().unwrap())
     }
 
-    /// All clients append to one file, so its lines are in the order of their acts.
+    /// All clients append to one file, so its lines are in the order of their work.
     pub fn command(&self, program: Program, agent: SocketAddr) -> Command {
         let mut command = Command::new(match self.language {
             Language::Python => "python3",

@@ -21,10 +21,10 @@ pub fn example(name: &str) -> String {
 }
 
 pub trait Resource {
-    /// What asks it.
+    /// The example that sends requests to this resource.
     fn example(&self) -> &'static str;
 
-    /// Where it is, for the example.
+    /// The variables that give the example the resource's address.
     fn environment(&self) -> Vec<(&'static str, String)>;
 
     /// A write that has been sent and has not arrived.
@@ -36,7 +36,7 @@ pub trait Resource {
         command
     }
 
-    /// Whether it did what it was asked for, and what it said.
+    /// Returns whether the request succeeded, and its output.
     fn send_request(&self, term: u64, arguments: &[&str]) -> (bool, String) {
         success_and_output(self.command(term, arguments).output().unwrap())
     }
@@ -53,10 +53,10 @@ fn success_and_output(output: Output) -> (bool, String) {
     (output.status.success(), said.trim().to_owned())
 }
 
-/// On its way.
+/// A write that has been sent, but not delivered.
 pub struct DelayedWrite {
     sender: Child,
-    /// Held by the network, or by its sender's having been stopped.
+    /// The forwarder that delays the write. Without one, the sender is suspended instead.
     network: Option<Forwarder>,
 }
 
@@ -77,7 +77,7 @@ impl DelayedWrite {
         Self { sender, network: None }
     }
 
-    /// Arrives now. Answers whether it was taken, and what was said.
+    /// Delivers the write. Returns whether it was accepted, and the output.
     pub fn deliver(self) -> (bool, String) {
         match &self.network {
             Some(network) => network.heal(),
@@ -151,7 +151,7 @@ fn binaries() -> PathBuf {
         .unwrap_or_else(|| panic!("PostgreSQL is missing: run `scripts/tools.sh resources`"))
 }
 
-/// The user and group that its server gets where we are root, as whom it refuses to run.
+/// The user and group for the server if the test runs as root, which the server refuses to run as.
 fn unprivileged() -> Option<(u32, u32)> {
     let id = |arguments: &[&str]| {
         let output = Command::new("id").args(arguments).output().unwrap();

@@ -23,7 +23,6 @@ fn has_set_leader_label(api_server: &MockApiServer) -> bool {
     api_server.writes().iter().any(|write| write.body["metadata"]["labels"]["quorate.dev/role"] == "leader")
 }
 
-/// It is to take the label off.
 fn removes_label(write: &Request) -> bool {
     write.body["metadata"]["labels"].get("quorate.dev/role").is_some_and(Value::is_null)
 }
@@ -52,7 +51,7 @@ fn hung_api_server_delays_neither_election_nor_release() {
     assert!(released - asked < 1_500_000, "the release took {} µs", released - asked);
 }
 
-/// As on a network file system that is gone.
+/// Reading the token can hang on an unreachable network file system.
 #[test]
 #[ignore = "slow"]
 fn hung_token_read_blocks_neither_election_nor_exit() {

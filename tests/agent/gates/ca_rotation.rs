@@ -20,7 +20,7 @@ use crate::gates::mock_api_server::{MockApiServer, pod_handler};
 const TTL: Duration = Duration::from_secs(5);
 const FAILURES: &str = r#"quorate_gate_failures_total{gate="pod_label",kind="unreachable"}"#;
 
-/// Speaks TLS before a server that does not, with a certificate of an authority of its own.
+/// Terminates TLS for a plain server, with a certificate from its own CA.
 struct TlsProxy {
     port: u16,
     acceptor: Arc<Mutex<TlsAcceptor>>,
@@ -56,7 +56,7 @@ impl TlsProxy {
         proxy
     }
 
-    /// What is open ends, as with an API server that restarts.
+    /// Also closes open connections, as a restarting API server does.
     fn rotate_ca(&self, authority: &Path) {
         *self.acceptor.lock().unwrap() = acceptor_with_new_ca(authority);
         self.open.lock().unwrap().drain(..).for_each(|connection| connection.abort());

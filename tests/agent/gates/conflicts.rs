@@ -83,7 +83,7 @@ fn endpoint_slice_create_conflict_yields_to_newer_term() {
     assert_eq!(write.body["endpoints"], json!([]), "it takes nothing from the one that was quicker");
 }
 
-/// Somebody's lock, made between our look and our making.
+/// Another client creates the Lease between the publisher's read and its create request.
 #[test]
 fn lease_mirror_yields_to_concurrently_created_foreign_lease() {
     let voters = Voters::warmed_up(3, TTL);

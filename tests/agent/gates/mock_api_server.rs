@@ -13,7 +13,7 @@ use quorate_testkit::candidate::{Agent, Launch, Voters, boot_time};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// What was asked, and when on `CLOCK_BOOTTIME`.
+/// A recorded request, with its time on `CLOCK_BOOTTIME`.
 #[derive(Clone, Debug)]
 pub struct Request {
     pub at: Duration,
@@ -28,11 +28,11 @@ pub const OVERLOADED: &str = "Too many requests, please try again later.";
 /// Longer than a candidate waits by itself after its first failures.
 pub const RETRY_AFTER_SECONDS: u64 = 3;
 
-/// Code and text; nothing: it never answers.
+/// The status code and body. With `None`, the server never responds.
 pub type MockResponse = Option<(u16, String)>;
 type Handler = Box<dyn FnMut(&Request) -> MockResponse + Send>;
 
-/// Ends with its value.
+/// Stops when dropped.
 pub struct MockApiServer {
     pub port: u16,
     requests: Arc<Mutex<Vec<Request>>>,
@@ -63,7 +63,6 @@ impl MockApiServer {
         api_server
     }
 
-    /// From now on.
     pub fn set_handler(&self, handler: impl FnMut(&Request) -> MockResponse + Send + 'static) {
         *self.handler.lock().unwrap() = Box::new(handler);
     }
@@ -76,7 +75,7 @@ impl MockApiServer {
         self.requests().into_iter().filter(|request| request.method != "GET").collect()
     }
 
-    /// As the kubelet replaces it.
+    /// Replaces the token file as the kubelet does.
     pub fn write_token(&self, token: &str) {
         let path = self.folder.path().join("token");
         std::fs::write(path.with_extension("new"), token).unwrap();
@@ -199,7 +198,7 @@ pub fn refusal(code: u16, details: &Value) -> MockResponse {
     Some((code, status.to_string()))
 }
 
-/// A pod that keeps what it is told.
+/// Serves a pod, and applies the writes to it.
 pub fn pod_handler() -> impl FnMut(&Request) -> MockResponse + Send {
     let mut version = 1;
     let mut labels = json!({});

@@ -1,4 +1,4 @@
-//! Gates with a set of elections, and the end of the thread that writes to the cluster.
+//! Publishers with a set of elections, and the end of the thread that writes to the cluster.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use super::mock_api_server::{MockApiServer, pod_handler};
 const TTL: Duration = Duration::from_secs(4);
 const EVENTS: [(&str, &str); 1] = [("QUORATE_GATES_EVENTS_ENABLED", "true")];
 
-/// It accepts every Event.
+/// A mock that accepts every Event.
 fn api_server() -> MockApiServer {
     MockApiServer::new(|request| Some((201, request.body.to_string())))
 }

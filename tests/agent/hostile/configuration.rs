@@ -10,12 +10,12 @@ use quorate_config::{Environment, Flags, load};
 use quorate_testkit::candidate::{boot_time, since};
 
 const CASES: u32 = 2_000;
-/// On a busy machine; it takes well under a millisecond, and what grows without bound takes for ever.
+/// Generous for a busy machine: loading normally takes less than a millisecond.
 const MAX_LOAD_TIME: Duration = Duration::from_secs(10);
-/// A refusal is for people.
+/// An error message must be short enough to read.
 const MAX_REFUSAL_BYTES: usize = 64 * 1024;
 
-/// What was found to be worth keeping, and what an attacker would try first.
+/// Inputs kept from earlier findings, and obvious malicious ones.
 fn corpus() -> Vec<Vec<u8>> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/agent/hostile/configurations");
     let mut files: Vec<PathBuf> =

@@ -37,7 +37,7 @@ fn connect(agent: &Agent) -> TcpStream {
     stream
 }
 
-/// What comes back, up to 64 KiB; a connection that is closed without an answer counts as one.
+/// Up to 64 KiB of the response. Closing the connection also counts as a response.
 fn response_to(agent: &Agent, request: &[u8]) -> String {
     let mut stream = connect(agent);
     // It may be refused before it has been read to its end.

@@ -16,24 +16,23 @@ use quorate_testkit::{HOLDER_JSON, TEST_TIMEOUT, scope, settings};
 use crate::hostile::assert_unharmed;
 
 const CASES: u32 = 300;
-/// How long a voter is waited for.
 const VOTER_TIMEOUT: Duration = Duration::from_millis(300);
 const TTL: Duration = Duration::from_secs(4);
 
-/// How a false server treats anyone who connects.
+/// How a fake server treats its clients.
 #[derive(Clone, Copy, Debug)]
 enum Misbehaviour {
     /// Answers every request with the same bytes.
     Replies,
-    /// Sends them without end.
+    /// Sends the bytes endlessly.
     Floods,
-    /// Sends them byte by byte, and slowly, from the beginning again.
+    /// Sends the bytes slowly, one at a time, in a loop.
     Trickles,
-    /// Reads, and says nothing.
+    /// Reads requests, and never responds.
     StaysSilent,
 }
 
-/// A port that answers like this; what it says may be changed. Ends with the process.
+/// Starts a misbehaving server, and returns its port. `payload` may be changed while it runs.
 fn fake_server(misbehaviour: Misbehaviour, payload: Arc<Mutex<Vec<u8>>>) -> u16 {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -67,7 +66,7 @@ fn serve(mut stream: TcpStream, misbehaviour: Misbehaviour, payload: &Mutex<Vec<
     }
 }
 
-/// An answer in the server's protocol, or nearly.
+/// Generates valid and nearly valid replies in the Redis protocol.
 fn reply() -> impl Strategy<Value = Vec<u8>> {
     let numbers = prop_oneof![
         any::<i64>().prop_map(|number| number.to_string()),
@@ -113,7 +112,7 @@ fn reply() -> impl Strategy<Value = Vec<u8>> {
     })
 }
 
-/// Asks as a candidate does: all that it does not understand is silence, within the limit.
+/// Sends a request as a candidate does. An invalid response must count as silence, within the timeout.
 async fn assert_silent_within_timeout(voter: &Voter, what: &[u8]) {
     for operation in
         [Operation::observe(Some(1)), Operation::Confirm { ballot: Ballot(1), term: 1, ttl: TTL }]

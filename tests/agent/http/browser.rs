@@ -17,7 +17,7 @@ use tempfile::TempDir;
 /// Each browser has some hundred threads.
 static BROWSER_LOCK: Mutex<()> = Mutex::new(());
 
-/// A browser with one page; ended with its value.
+/// A browser with one page; stopped when dropped.
 pub struct Browser {
     child: Child,
     commands: File,
@@ -81,7 +81,7 @@ impl Browser {
         browser
     }
 
-    /// Gives a command, and answers with its result.
+    /// Sends a command to the browser, and returns its result.
     pub fn send_command(&mut self, method: &str, parameters: &Value) -> Value {
         self.last += 1;
         let mut command = json!({"id": self.last, "method": method, "params": parameters});
@@ -137,7 +137,7 @@ impl Browser {
             .collect()
     }
 
-    /// Makes the window so wide, in a light or a dark scheme.
+    /// Sets the window's width, and its light or dark colour scheme.
     pub fn resize(&mut self, width: u32, scheme: &str) {
         let size = json!({"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 600});
         self.send_command("Emulation.setDeviceMetricsOverride", &size);
@@ -146,7 +146,6 @@ impl Browser {
         self.send_command("Emulation.setScrollbarsHidden", &json!({"hidden": true}));
     }
 
-    /// A picture for people.
     pub fn screenshot(&mut self, file: &Path) {
         let shot = self.send_command("Page.captureScreenshot", &json!({"captureBeyondViewport": true}));
         let mut decoder = Command::new("base64")

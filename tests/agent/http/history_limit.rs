@@ -15,7 +15,7 @@ const TTL: Duration = Duration::from_secs(20);
 const MAX_TENURES: usize = 100;
 const KEY: &str = "quorate:memory:notes:history:singles";
 const LEGACY_KEY: &str = "quorate:memory:notes:history";
-/// Each of them leads once in about a second, the shortest time that `POST /resign` takes.
+/// Each candidate leads once in about a second, the shortest time that `POST /resign` takes.
 const CANDIDATES: usize = 8;
 
 /// On a busy host somebody may lead for so short a time that this test does not see it, or may lose the lease.

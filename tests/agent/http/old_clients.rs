@@ -6,7 +6,7 @@ use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 
 use crate::http::TTL;
 
-/// A worker next to the leader-elector sidecar of Kubernetes: it acts if the sidecar gives the name of its own pod.
+/// A worker next to the leader-elector sidecar of Kubernetes: it works if the sidecar gives the name of its own pod.
 const SIDECAR: &str = r#"
 import json, sys, urllib.request
 url, pod = sys.argv[1:]
@@ -20,7 +20,7 @@ status=$(curl --silent --fail "$0metrics" | sed -n 's/^leader_election_master_st
 case $status in 1) echo acts;; 0) echo waits;; *) echo "no metric";; esac
 "#;
 
-/// What each of the two would do next to this candidate.
+/// What [`SIDECAR`] and [`METRIC`] would each do next to this candidate.
 fn legacy_client_results(agent: &Agent) -> [String; 2] {
     let url = format!("http://{}/", agent.address);
     let run = |program: &str, arguments: &[&str]| {

@@ -11,18 +11,19 @@ use tokio::net::TcpSocket;
 use crate::http::TTL;
 use crate::http::browser::Browser;
 
-/// Of a phone, a tablet and a desk.
+/// The screen widths of a phone, a tablet and a desktop.
 const WIDTHS: [u32; 3] = [360, 768, 1280];
 /// The page with its style and script, in bytes: an agent on a slow line shows it at once.
 const MAX_PAGE_BYTES: u64 = 17 * 1024;
-/// For commands, which ask once.
+/// For commands, which do not retry.
 const LONG_VOTER_TIMEOUT: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
 
 fn open(agent: &Agent) -> Browser {
     Browser::open(&format!("http://{}/", agent.address))
 }
 
-/// Keeps its port closed while the result lives: the page goes on asking there, and would show the agent of another test.
+/// Kills the agent, and reserves its port until the result is dropped. The page keeps polling that port, and would
+/// otherwise show another test's agent.
 fn crash(agent: Agent) -> TcpSocket {
     let address = agent.address;
     let socket = TcpSocket::new_v4().unwrap();
@@ -168,7 +169,7 @@ const RESOURCES_SCRIPT: &str =
   return { host, path: pathname, size: one.encodedBodySize };
 })";
 
-/// The words in tables that go on in the next line.
+/// A script that finds the words in tables that break across lines.
 const BROKEN_WORDS: &str = "[...document.querySelectorAll('tbody :is(th, td)')].flatMap((cell) => {
   const text = (cell.firstElementChild ?? cell).firstChild;
   return [...(text?.data ?? '').matchAll(/[^\\s-]+/g)].map((found) => {
@@ -196,7 +197,7 @@ const CONTRAST_SCRIPT: &str = "(() => {
   return { isDark: page < .1, faint: texts.filter(isFaint).map((element) => element.innerText) };
 })()";
 
-/// In every window; pictures for people are in target/page.
+/// Also saves screenshots in target/page.
 fn assert_fits_all_viewports(page: &mut Browser, name: &str) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/page");
     fs::create_dir_all(&folder).unwrap();

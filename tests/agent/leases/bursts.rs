@@ -12,7 +12,7 @@ const MEMORY: u64 = 32 << 20;
 /// No lease ends during the burst, however busy the machine is.
 const LONG_TTL: Duration = Duration::from_mins(5);
 
-/// A control group with a limit of memory, which is removed with this.
+/// A control group with a limit of memory, which is removed when dropped.
 struct MemoryLimit(PathBuf);
 
 impl MemoryLimit {

@@ -7,7 +7,7 @@ use quorate_testkit::lease_client::JSON;
 
 use super::*;
 
-/// Its requests wait for ever.
+/// An agent whose lease requests wait for ever.
 fn without_voters() -> Launch {
     Launch::agent("a", UNREACHABLE_VOTERS, TTL)
 }

@@ -15,7 +15,7 @@ fn post(recorder: &Recorder, agent: &Agent, path: &str, body: &Value) -> (u16, V
     recorder.send(agent, &format!("POST {path}"), JSON, &body.to_string()).finish()
 }
 
-/// The path of the lease.
+/// Takes a lease, and returns its URL path.
 fn take(recorder: &Recorder, agent: &Agent, asked: &Value) -> String {
     let (code, lease) = post(recorder, agent, "/leases", asked);
     assert_eq!(code, 200, "{lease}");

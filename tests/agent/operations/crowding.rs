@@ -1,4 +1,4 @@
-//! What is finished or frequent crowds out nothing else.
+//! Finished or frequent entries do not crowd other notes out of the voters.
 
 use quorate_host::clock;
 use quorate_testkit::candidate::{Launch, Voters, count, eventually};

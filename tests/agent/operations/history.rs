@@ -9,7 +9,6 @@ use super::{
     LONG_TTL, OPERATOR_PREFIX, TTL, candidate, quorate, start_leader_and_standbys, wait_until_eligible,
 };
 
-/// Waits for the present leader to be written down, and ends it.
 fn wait_until_in_history(voters: &Voters, agent: &Agent) {
     eventually("it leads", || agent.leads());
     eventually("it is written down", || {
@@ -77,7 +76,7 @@ fn history_lists_end_time_and_reason_per_leadership() {
     });
 }
 
-/// Its leader writes that down when somebody else leads already.
+/// The former leader records the switchover when its successor already leads.
 #[test]
 #[ignore = "slow"]
 fn switchover_is_never_recorded_as_expired() {
@@ -127,7 +126,7 @@ fn suspended_leader_does_not_overlap_successor_in_history() {
     eventually("nobody leads", || !quorate("history", &voters, &[]).out.contains(" now "));
 }
 
-/// As on a busy host.
+/// On a busy host, the reason why a leadership ended can be written late.
 #[test]
 fn late_end_reason_reaches_all_candidates() {
     let voters = Voters::warmed_up(3, LONG_TTL);

@@ -125,7 +125,7 @@ fn pause_survives_candidate_and_rolling_voter_restarts() {
     assert_eq!((again.code, again.out.as_str()), (Some(0), "election orders: not paused\n"));
 }
 
-/// Or the work would begin at one of them for a moment.
+/// Otherwise the work would briefly start on a standby.
 #[test]
 #[ignore = "slow"]
 fn standby_notified_late_of_pause_does_not_lead() {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::TTL;
 
-/// One that crashes just when it could take over has a note, too, also while its next process is there.
+/// A candidate that crashes just when it could take over still has a note, even while its next process runs.
 #[test]
 fn failback_requires_advancing_heartbeat() {
     let voters = Voters::warmed_up(3, TTL);

@@ -33,7 +33,7 @@ fn assert_switchover_refused(voters: &Voters, leader: &Agent, to: &str, reasons:
     leader.assert_still_leads(term);
 }
 
-/// It would lose leases there.
+/// A candidate with high latency would lose its leases.
 #[test]
 #[ignore = "slow"]
 fn switchover_to_high_latency_candidate_is_refused() {
@@ -87,7 +87,7 @@ fn switchover_to_unhealthy_candidate_is_refused() {
     assert!(standby.leads());
 }
 
-/// It can see who leads, and may change nothing.
+/// The user can still see who leads.
 #[test]
 #[ignore = "slow"]
 fn read_only_user_cannot_pause_or_switch_over() {
@@ -125,7 +125,6 @@ fn switchover_to_unknown_resigned_or_paused_candidate_is_refused() {
     refused("b", "the election is paused by ann@");
 }
 
-/// It writes no heartbeat.
 #[test]
 #[ignore = "slow"]
 fn older_candidate_without_heartbeat_is_eligible_for_switchover() {
@@ -140,7 +139,7 @@ fn older_candidate_without_heartbeat_is_eligible_for_switchover() {
     wait_until_eligible(&voters, "old");
 }
 
-/// What it last said of itself stays at the voters for a while.
+/// The candidate's last heartbeat stays at the voters for a while.
 #[test]
 #[ignore = "slow"]
 fn switchover_to_unresponsive_candidate_is_refused() {

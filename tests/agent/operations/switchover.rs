@@ -20,7 +20,7 @@ fn switchover_elects_target_and_reports_leaderless_time() {
     let voters = Voters::warmed_up(5, LONG_TTL);
     let agents = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b", "c", "d"]);
     let sampler = LeaderSampler::watch(&agents.each_ref());
-    // An onlooker may miss a short leadership.
+    // The sampler may miss a short leadership.
     let mut terms = vec![agents[0].term().unwrap()];
     let mut before = "a".to_owned();
     for next in ["c", "b", "d", "a"] {
@@ -67,7 +67,7 @@ fn switchover_json_reports_old_and_new_leader() {
     assert_eq!((again.code, again.out.as_str()), (Some(0), "election orders: b leads already\n"));
 }
 
-/// It was able until the leader had begun to stop its work.
+/// The target is eligible until the leader has begun to stop its work.
 #[test]
 #[ignore = "slow"]
 fn stalled_switchover_target_lets_other_candidate_lead() {
@@ -90,7 +90,7 @@ fn stalled_switchover_target_lets_other_candidate_lead() {
     sampler.finish();
 }
 
-/// It was able until the voters had the wish. The leader reads that later.
+/// The target is eligible until the voters store the request, which the leader reads later.
 #[test]
 fn leader_stays_when_switchover_target_exits() {
     const TTL: Duration = Duration::from_secs(20);
@@ -109,7 +109,7 @@ fn leader_stays_when_switchover_target_exits() {
     assert_eq!((a.leads(), a.term()), (true, term));
 }
 
-/// The code, and the whole answer.
+/// Returns the status code and the whole response.
 fn post(agent: &Agent, path: &str) -> (u16, String) {
     quorate_testkit::candidate::response(send_post(agent, path)).unwrap()
 }
@@ -121,7 +121,7 @@ fn send_post(agent: &Agent, path: &str) -> TcpStream {
     stream
 }
 
-/// Or it would happen when nobody expects it any more.
+/// Otherwise the switchover would happen when nobody expects it any more.
 #[test]
 fn http_switchover_is_cancelled_when_client_disconnects() {
     let voters = Voters::warmed_up(3, LONG_TTL);

@@ -67,7 +67,8 @@ impl Operator {
         });
     }
 
-    /// Every row, on an election that `a` leads. `works` says whether the work of a candidate runs for it.
+    /// Runs every row of the table on an election that `a` leads. `works` says whether the work of a candidate runs for
+    /// it.
     fn assert_all_commands_work(&self, [a, b]: &[Agent; 2], works: impl Fn(&Agent) -> bool) {
         eventually("the preferred one works", || works(a));
         assert_eq!(self.json(&["status"])["leader"]["identity"], "a");
@@ -149,7 +150,7 @@ fn commands_work_on_set() {
     operator.assert_all_commands_work(&both, leads("shard-1"));
 }
 
-/// More than one batch of polls.
+/// The set needs more than one batch of polls.
 #[test]
 #[ignore = "takes long"]
 fn pause_all_waits_for_every_election_of_large_set() {

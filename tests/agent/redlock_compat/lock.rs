@@ -9,9 +9,9 @@ use std::time::Duration;
 use quorate_testkit::candidate::Voters;
 use quorate_testkit::process::Process;
 
-/// As scripts/tools.sh installs them.
+/// Where scripts/tools.sh installs the Python packages.
 const PACKAGES: &str = ".tools/python";
-/// The key that they must name to see Quorate and to be seen.
+/// The key that other libraries must lock to exclude Quorate, and to be excluded by it.
 const KEY: &str = "quorate:{orders}:lease";
 /// Longer than three retries and the start of a Python on a busy machine.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -40,7 +40,7 @@ impl Kind {
     }
 }
 
-/// A process that takes and releases; ended with its value.
+/// A process that takes and releases the lock. It is stopped when dropped.
 pub struct Lock {
     _process: Process,
     orders: ChildStdin,

@@ -47,7 +47,7 @@ fn leader_keeps_term_through_stale_replica_failover() {
     assert_eq!(count(&leader.log(), "lost"), 0);
 }
 
-/// The same process again, with what it knew earlier: its `run_id` alone does not tell, and nobody saw the replica.
+/// The original server returns with older data. Its `run_id` is unchanged, and no client has seen the replica.
 #[test]
 fn unobserved_failover_and_failback_count_as_voter_data_loss() {
     let fixture = FailoverFixture::new(3, 1, TTL);
@@ -68,7 +68,7 @@ fn unobserved_failover_and_failback_count_as_voter_data_loss() {
     assert_eq!(count(&leader.log(), "lost"), 0);
 }
 
-/// The same with a majority at once: now leadership may be lost, but nobody shares it and terms grow.
+/// When a majority fails over at once, the leader may lose its lease.
 #[test]
 #[ignore = "slow"]
 fn majority_failover_keeps_single_leader_and_monotonic_terms() {

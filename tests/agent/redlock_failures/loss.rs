@@ -25,7 +25,7 @@ fn latest_lease_end(cut: Duration, ttl: Duration) -> Duration {
     cut + leader_validity(ttl)
 }
 
-/// No yes was computed after the instant up to which it was allowed.
+/// Asserts that no endpoint reported leadership after its deadline.
 fn assert_stepped_down_in_time(seen: &[LeaderSample], identity: &str, cut: Duration, ttl: Duration) {
     let until = latest_lease_end(cut, ttl);
     for endpoint in LeaderEndpoint::ALL {

@@ -10,7 +10,7 @@ use quorate_testkit::onlookers::LeaderSampler;
 
 use super::{TTL, candidate};
 
-/// Lost keys are never restored: redsync#147 and #149, rslock.
+/// Other libraries never restore lost keys: redsync#147 and #149, rslock.
 #[test]
 fn leader_survives_rolling_voter_restarts() {
     let mut voters = Voters::warmed_up(3, TTL);
@@ -32,7 +32,7 @@ fn leader_survives_rolling_voter_restarts() {
 /// A cached identity is not leadership: client-go's `IsLeader()` compares identities only.
 #[test]
 fn restarted_candidate_with_same_identity_does_not_inherit_lease() {
-    /// The next process starts and is asked within it.
+    /// Long enough to start and query the next process.
     const TTL: Duration = Duration::from_secs(5);
     let voters = Voters::warmed_up(3, TTL);
     let start = || Launch::new("same", voters.urls(), TTL).start();

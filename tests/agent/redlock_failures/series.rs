@@ -12,7 +12,7 @@ fn series(agent: &Agent) -> BTreeSet<String> {
     samples.map(|line| line.rsplit_once(' ').unwrap().0.to_owned()).collect()
 }
 
-/// Standbys export no metrics: escalator#129, vault-db-injector#88.
+/// In other projects, standbys export no metrics: escalator#129, vault-db-injector#88.
 #[test]
 fn standbys_export_every_series_that_the_leader_exports() {
     let voters = Voters::warmed_up(3, LONG_TTL);

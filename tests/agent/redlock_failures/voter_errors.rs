@@ -11,16 +11,16 @@ use quorate_testkit::candidate::{
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::{Version, serve_fixed_response, start};
 
-/// The shortest with the longest voter timeout of tests. New voters are waited for so long.
+/// The shortest TTL that allows the tests' longest voter timeout. New voters take this long to join.
 const TTL: Duration = Duration::from_secs(5);
 /// How long the log is watched for a flood.
 const LOG_WATCH_DURATION: Duration = Duration::from_secs(3);
 /// A voter whose error comes and goes, or keeps changing its kind, is logged no more often than this.
 const MIN_LOG_INTERVAL: Duration = Duration::from_secs(10);
-/// Of nine voters the first five stay well.
+/// Of nine voters the first five stay healthy.
 const HEALTHY_VOTERS: usize = 5;
 
-/// A candidate over five well voters and four others, and when it was started.
+/// A candidate over five healthy voters and four others, and when it was started.
 fn start_leader(healthy: &Voters, others: [String; 4]) -> (Agent, Duration) {
     let urls: Vec<_> =
         healthy.urls().into_iter().chain(VOTER_NAMES[HEALTHY_VOTERS..].iter().copied().zip(others)).collect();
@@ -30,7 +30,8 @@ fn start_leader(healthy: &Voters, others: [String; 4]) -> (Agent, Duration) {
     (leader, started)
 }
 
-/// Each voter from `f` on is failing in this way: counted, told once, and nobody else cares.
+/// Asserts that the voters from `f` on fail with `errors`, each counted and logged once, and that the leader is
+/// unaffected.
 fn assert_logged_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, errors: [&str; 4]) {
     for (voter, kind) in VOTER_NAMES[HEALTHY_VOTERS..].iter().zip(errors) {
         let series = format!("quorate_voter_errors_total{{voter=\"{voter}\",kind=\"{kind}\"}}");
@@ -96,7 +97,6 @@ fn noperm_busy_oom_and_loading_errors_are_logged_once() {
     eventually("recoveries are told", || log_lines(&leader.log(), "voter answers again").len() >= 3);
 }
 
-/// The same for what is not a server of ours at all, or does not let us in.
 #[test]
 #[ignore = "slow"]
 fn protocol_tls_dns_and_auth_errors_are_logged_once() {
@@ -127,7 +127,6 @@ fn protocol_tls_dns_and_auth_errors_are_logged_once() {
     assert_eq!(leader.term(), term);
 }
 
-/// The same for servers that cannot be written to, one in cluster mode, and one that wants another password.
 #[test]
 #[ignore = "slow"]
 fn misconf_readonly_cluster_and_wrongpass_errors_are_logged_once() {

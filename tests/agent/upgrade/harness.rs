@@ -1,4 +1,4 @@
-//! The released programs, and candidates of one election that are of any program.
+//! The released programs, and an election whose candidates can run any version.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -121,7 +121,7 @@ pub struct Rollout {
     pub voters: Voters,
     /// The oldest first.
     pub agents: Vec<Agent>,
-    /// Of each leadership so far.
+    /// The term of each leadership so far.
     pub terms: Vec<u64>,
     ttl: Duration,
     started: u32,

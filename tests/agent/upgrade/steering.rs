@@ -10,7 +10,7 @@ use crate::upgrade::harness::Program::Current;
 use crate::upgrade::harness::{Program, Rollout, TTL, with_releases};
 
 fn switchover_and_pause_work_across_versions(release: Program) {
-    /// The shortest with the longest voter timeout of tests. A pause may wait for it.
+    /// The shortest TTL that allows the tests' longest voter timeout. A pause may wait for it.
     const TTL: Duration = Duration::from_secs(5);
     for [first, second] in release.both_orders() {
         let Some(mut rollout) = Rollout::new(TTL) else { return };

@@ -1,4 +1,4 @@
-//! What the released programs stored opens whole.
+//! This version reads all data that released versions have stored.
 
 use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{boot_time, eventually, memory_field, record, since};

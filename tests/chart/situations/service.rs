@@ -29,7 +29,7 @@ while True:
         time.sleep(0.2)
 ";
 const WORK: [&str; 2] = ["sleep", "1000"];
-/// A scrape of a debug build costs milliseconds of processor time, and many services wait at once.
+/// A scrape of a debug build costs milliseconds of CPU time, and many services wait at once.
 const SCRAPE_PAUSE: Duration = Duration::from_millis(400);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -168,7 +168,7 @@ impl Service {
         self.neighbour = Some(neighbour);
     }
 
-    /// Ends everything on a machine in good order.
+    /// Stops all processes of a machine gracefully.
     pub fn stop(&mut self, index: usize) {
         let machine = &mut self.machines[index];
         if let Some(mut program) = machine.program.take() {

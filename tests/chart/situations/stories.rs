@@ -51,7 +51,7 @@ fn is_healthy(service: &Service, scrapes: &[&Scrape]) -> bool {
         && !scrapes.iter().any(|scrape| scrape.sum("set_able{") == 0)
 }
 
-/// All take part in their elections, and see no leader.
+/// Whether all candidates take part in their elections, and see no leader.
 fn is_leaderless(scrapes: &[&Scrape]) -> bool {
     all_show(scrapes, "observed_leader{", 0) && scrapes.iter().all(|scrape| scrape.sum("set_size{") > 0)
 }

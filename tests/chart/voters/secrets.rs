@@ -8,7 +8,7 @@ use quorate_testkit::candidate::eventually;
 use super::{BundledVoter, SERVERS, has_succeeded, script, start_joined_voters, start_subscriber, stop_hook};
 
 impl BundledVoter {
-    /// The kubelet brings these keys, and runs the probe.
+    /// Updates the mounted Secret and runs the probe, as the kubelet does.
     fn mount(&self, password: &str, previous: &str) {
         fs::write(self.folder.path().join("password"), password).unwrap();
         fs::write(self.folder.path().join("previousPassword"), previous).unwrap();

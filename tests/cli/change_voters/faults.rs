@@ -25,7 +25,7 @@ enum Step {
 enum Fault {
     Down,
     RestartsEmpty,
-    /// With its files. Candidates that start later have the new address.
+    /// The server moves to another address with its files. Candidates that start later have the new address.
     Moves,
 }
 

@@ -26,7 +26,6 @@ pub struct VoterListsFixture {
     ttl: Duration,
 }
 
-/// The command while it runs.
 pub struct RunningChange {
     process: Process,
     lines: Receiver<String>,

@@ -1,4 +1,4 @@
-//! What the command refuses.
+//! The changes that `quorate change-voters` refuses.
 
 use quorate_testkit::candidate::{Voters, eventually};
 use quorate_testkit::forwarder::Forwarder;

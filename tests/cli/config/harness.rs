@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 use tempfile::TempDir;
 
-/// Three voters that nobody speaks with.
+/// Three voters that are never contacted.
 pub const VOTERS: &str = "voters:\n\
     - {name: a, url: \"redis://one:6379\"}\n\
     - {name: b, url: \"redis://two:6379\"}\n\
@@ -40,7 +40,7 @@ impl ConfigFixture {
         fixture
     }
 
-    /// One more file next to it; answers its path.
+    /// Writes another file into the directory, and returns its path.
     pub fn write(&self, name: &str, bytes: &[u8]) -> PathBuf {
         let path = self.directory.path().join(name);
         std::fs::write(&path, bytes).unwrap();
@@ -108,7 +108,7 @@ impl PrintConfigOutput {
         printed
     }
 
-    /// Refused as a configuration, in messages with all these fragments, and nothing on standard output.
+    /// Asserts a configuration error whose messages contain all `fragments`, and an empty stdout.
     pub fn assert_refused_with(&self, fragments: &[&str]) {
         assert_eq!(self.code, Some(64), "{self:?}");
         assert_eq!(self.out, "");

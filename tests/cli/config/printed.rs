@@ -45,7 +45,7 @@ fn printed_config_round_trips() {
     }
 }
 
-/// From each source, and in the Lease as Kubernetes takes it.
+/// Covers each configuration source, and the form of the name that Kubernetes accepts for the Lease.
 #[test]
 #[ignore = "slow"]
 fn election_names_are_printed_verbatim() {

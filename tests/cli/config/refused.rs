@@ -522,7 +522,7 @@ proptest! {
     }
 }
 
-/// In this process, because a panic of the loader fails the test here as well, a thousand times faster.
+/// Loads a configuration in this process, which detects a panic a thousand times faster than running the program.
 fn load(bytes: &[u8]) {
     let fixture = ConfigFixture::bytes(bytes);
     let flags = quorate_config::Flags {

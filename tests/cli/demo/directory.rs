@@ -28,7 +28,7 @@ impl DemoDirectory {
         self.directory.path()
     }
 
-    /// The processes that the demo of this number started, itself not counted.
+    /// The processes that the demo with this PID has started, excluding itself.
     pub fn processes(&self, demo: u32) -> Vec<PathBuf> {
         let mark = self.path().as_os_str().as_encoded_bytes();
         let own = PathBuf::from(format!("/proc/{demo}"));

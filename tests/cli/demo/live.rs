@@ -15,7 +15,7 @@ fn leader(seen: &str) -> Option<String> {
     row.trim_start_matches('▶').split_whitespace().next().map(str::to_owned)
 }
 
-/// What the row of somebody says.
+/// The screen's row for `name`.
 fn row(seen: &str, name: &str) -> Option<String> {
     let mut rows = seen.lines().map(|line| line.trim_start_matches('▶').trim_start());
     rows.find(|line| line.starts_with(name)).map(str::to_owned)

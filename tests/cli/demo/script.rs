@@ -10,7 +10,7 @@ use quorate_testkit::manual::DocumentedOutput;
 
 use crate::demo::directory::DemoDirectory;
 
-/// It takes some twenty seconds, most of which it waits; on a busy machine somewhat more.
+/// The demo takes some twenty seconds, most of which it waits; on a busy machine somewhat more.
 const MAX_DEMO_DURATION: Duration = Duration::from_mins(3);
 
 struct Demo {

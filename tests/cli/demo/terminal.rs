@@ -17,7 +17,7 @@ pub struct Terminal {
     keys: Box<dyn Write + Send>,
     pub child: Box<dyn Child + Send + Sync>,
     screen: Arc<Mutex<vt100::Parser>>,
-    /// Of the terminal, before anybody changed them.
+    /// The terminal's initial modes.
     modes: String,
 }
 
@@ -54,7 +54,7 @@ impl Terminal {
         self.screen.lock().unwrap().screen().contents()
     }
 
-    /// Waits until something is found in what is seen.
+    /// Waits until `found` returns a value for the screen's text.
     pub fn wait_until<T>(&mut self, what: &str, found: impl Fn(&str) -> Option<T>) -> T {
         let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
@@ -73,7 +73,7 @@ impl Terminal {
         self.wait_until(what, |seen| seen.contains(what).then_some(()));
     }
 
-    /// Waits until something that it wrote before it ended has been read.
+    /// Waits for text that the program wrote before it exited.
     pub fn wait_for_final_text(&self, what: &str) {
         let deadline = Instant::now() + WAIT_TIMEOUT;
         while !self.screen_text().contains(what) {
@@ -82,7 +82,7 @@ impl Terminal {
         }
     }
 
-    /// Waits until it ends, and until it is seen to have restored the screen.
+    /// Waits until the program has exited and restored the screen.
     pub fn wait_for_exit(&mut self) -> ExitStatus {
         let deadline = Instant::now() + WAIT_TIMEOUT;
         let status = loop {

@@ -22,7 +22,7 @@ pub struct Request {
 /// The status, further lines of the head, and the body.
 pub type Response = (u16, String, Vec<u8>);
 
-/// Ends with the process.
+/// Runs until the test process exits.
 pub struct MockServer {
     pub host: String,
     requests: Arc<Mutex<Vec<Request>>>,

@@ -90,7 +90,7 @@ async fn multi_platform_image_needs_matching_linux_commands() {
     );
 }
 
-/// As `openssl req -x509` makes it.
+/// The certificate is of the kind that `openssl req -x509` creates.
 #[tokio::test]
 #[ignore = "needs docker-registry"]
 async fn self_signed_certificate_must_be_trusted_and_valid() {

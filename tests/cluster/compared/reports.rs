@@ -69,7 +69,7 @@ impl Reports {
         reports
     }
 
-    /// Those of a workload, without the first `skipped`.
+    /// The reports of a workload, without the first `skipped`.
     pub fn of(&self, workload: &str, skipped: usize) -> Vec<Report> {
         let by_workload = self.by_workload.lock().unwrap();
         by_workload.get(workload).map_or_else(Vec::new, |all| all[skipped..].to_vec())

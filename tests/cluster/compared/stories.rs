@@ -15,7 +15,7 @@ pub fn good_release(workload: &Workload<'_>) {
     workload.rolls_out_to(2);
 }
 
-/// It takes longer than the liveness probe would allow.
+/// The release's start takes longer than the liveness probe would allow.
 pub fn slow_release(workload: &Workload<'_>) {
     workload.release(2, "slowly");
     workload.rolls_out_to(2);

@@ -24,7 +24,7 @@ pub const WORK: &str = include_str!("work.sh");
 pub struct SharedFixture {
     terminal: Terminal,
     reports: Reports,
-    /// A way to the API server that starts no process for a request.
+    /// A proxy to the API server that starts no process for a request.
     proxy: ServerProcess,
     sink: String,
     namespace: TestNamespace,
@@ -156,7 +156,7 @@ impl<'a> Workload<'a> {
         }
     }
 
-    /// Also those that are being deleted.
+    /// Includes terminating pods.
     pub fn pods(&self) -> Vec<Value> {
         let path =
             format!("/api/v1/namespaces/{}/pods?labelSelector=app={}", self.shared.namespace.name, self.name);

@@ -57,12 +57,12 @@ impl Journal {
         last.unwrap()
     }
 
-    /// The event moves the work to the other cluster, in a single step.
+    /// Asserts that the event moves the work to the other cluster, in a single step.
     pub fn assert_moves(&self, what: &str, [from, to]: [&str; 2], event: impl FnOnce()) {
         assert_eq!(self.measure(what, [from, to], event), [from, to], "{what}");
     }
 
-    /// The same term goes on throughout the event.
+    /// Asserts that the term does not change during the event.
     pub fn assert_stays(&self, what: &str, cluster: &str, event: impl FnOnce()) {
         assert_eq!(self.measure(what, [cluster; 2], event), [cluster], "{what}");
     }

@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use crate::kubernetes::{repo_root, stdout_of};
 use crate::local_cluster::LocalCluster;
 
-/// It exists until it is dropped.
+/// The network between the sites, removed when dropped.
 pub struct Network(Child);
 
 impl Network {

@@ -39,7 +39,7 @@ const CHANGES: [(&str, &str, &str); 8] = [
     ("third.conf", "/etc/redis/", ""),
 ];
 
-/// The fields are in the order in which they have to end.
+/// The fields are in the order in which they have to be dropped.
 pub struct Sites {
     /// The namespace of the workloads, in east and in west.
     pub billing: [TestNamespace; 2],

@@ -32,7 +32,7 @@ pub struct Machine {
     voters: Vec<Process>,
 }
 
-/// A process with its children, which end with this value.
+/// A process with its children, which are stopped when this is dropped.
 pub struct RunningCommand {
     process: Process,
     output: PathBuf,
@@ -136,7 +136,7 @@ impl RunningCommand {
         self.process.try_wait().unwrap().map(|status| status.success())
     }
 
-    /// Waits for a condition, which it must not fail before.
+    /// Waits for a condition. The command must not fail meanwhile.
     pub fn wait_until(&mut self, what: &str, condition: impl Fn(&str) -> bool) {
         eventually(what, || {
             assert_ne!(self.has_succeeded(), Some(false), "{what}");

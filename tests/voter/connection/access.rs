@@ -47,7 +47,7 @@ on_every_server! {
     }
 }
 
-/// The line stands where voters are set up, too.
+/// The instructions for setting up voters repeat the ACL line.
 #[test]
 fn documented_permissions_match_tested_permissions() {
     for document in ["docs/operate/redis.md", "deploy/examples/two-clusters/third.conf"] {

@@ -125,7 +125,7 @@ async fn cluster_failover_invalidates_trusted_data_without_witnesses() {
     assert_ne!(instance(&voter).await, before);
 }
 
-/// As after a restart at another address. Here the others keep the right one because they do not hear of the wrong one.
+/// A node can announce a stale address after a restart. Here the other nodes never learn it, and keep the right one.
 #[tokio::test]
 #[ignore = "needs other versions of the server"]
 async fn node_announcing_stale_address_is_reached() {

@@ -76,7 +76,7 @@ async fn unconfirmed_subscription_does_not_affect_next_connection() {
     assert_eq!(voter.warnings(&scope()), Warnings::default());
 }
 
-/// As behind a firewall that has forgotten a connection: a real server would leave all of them without an answer.
+/// The mock simulates a firewall that has dropped one connection. A hung real server would respond on none.
 #[tokio::test]
 async fn hung_unsubscribe_does_not_affect_other_elections() {
     let subscribed = Arc::new(Mutex::new(Vec::new()));
@@ -215,7 +215,7 @@ async fn release_never_overtakes_grant() {
     Box::pin(assert_release_follows_grant()).await;
 }
 
-/// Its workers begin with the task that was made last.
+/// The runtime's workers start with the task that was spawned last.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn release_never_overtakes_grant_on_multi_thread_runtime() {
     tokio::spawn(assert_release_follows_grant()).await.unwrap();

@@ -86,7 +86,7 @@ async fn client_reconnects_after_permission_is_revoked() {
     .await;
 }
 
-/// As Redis 6.2 does when its memory is full.
+/// Redis 6.2 fails only writes when its memory is full.
 #[tokio::test]
 #[ignore = "needs other versions of the server"]
 async fn client_reconnects_when_only_writes_fail() {

@@ -9,7 +9,7 @@ use quorate_testkit::{
     TEST_TIMEOUT, Version, VoterFixture, high_water_at, observation, on_every_server, settings,
 };
 
-/// The same rig with a new connection through such an endpoint.
+/// The same fixture with a new connection through such an endpoint.
 fn sharded(rig: VoterFixture) -> VoterFixture {
     let endpoint = ShardedEndpoint::to(rig.server.port(), Hashing::LastTag);
     VoterFixture { voter: Voter::new(settings(&endpoint.url())), ..rig }

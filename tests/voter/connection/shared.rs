@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 
 use super::{is_observation, poll_voter, repeat_until};
 
-/// One way to a distant voter.
+/// The one-way delay to a distant voter.
 const DISTANT_DELAY: Duration = Duration::from_millis(100);
 /// For tests that count connections: a silence of three round trips rightly leads to a new one, and a stall is shorter.
 const VERY_DISTANT_DELAY: Duration = Duration::from_millis(250);

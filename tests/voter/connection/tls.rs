@@ -6,7 +6,7 @@ use quorate_testkit::{Cluster, Sentinels, TEST_TIMEOUT, Version, settings, start
 
 use super::{SHORT_TIMEOUT, is_observation, poll_error, poll_error_kind, poll_voter, repeat_until};
 
-/// Certificates of one authority: PEM files for a server, for us, and of another authority.
+/// Certificates of one authority: PEM files for a server, for the client, and of another authority.
 struct Certificates {
     directory: tempfile::TempDir,
 }

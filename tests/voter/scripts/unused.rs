@@ -9,7 +9,7 @@ use quorate_testkit::on_every_server;
 use quorate_testkit::wall_clock::WallClock;
 use quorate_testkit::{ACL_RULES, TTL, VoterFixture, high_water_at, observation, settings};
 
-/// What a new process finds.
+/// Whether a new process finds the server unused.
 async fn is_unused(rig: &mut VoterFixture, login: &str) -> bool {
     rig.voter = Voter::new(settings(&rig.server.url().replace("://", &format!("://{login}"))));
     let instance = rig.propose(1).await.memory.instance;

@@ -1,4 +1,4 @@
-//! Clears up what crashed holders left, and names that were released or pinned and not removed then.
+//! Garbage collection of the records of crashed holders, and of leftover released or pinned records.
 //!
 //! The script goes through a page of the memory at a time; the model takes all records as one page.
 
@@ -9,7 +9,7 @@ use quorate_proto::{MAX_TTL, MIN_TTL, observer_wait};
 
 use super::{Record, RequestContext};
 
-/// What is noted about a version: mostly what `waited` was then.
+/// What garbage collection remembers about a record's version: usually the value of `waited` when it saw the version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum VersionNote {
     /// The time that is added next may have begun before the version did.
@@ -39,8 +39,8 @@ impl RequestContext<'_> {
         self.memory.store(election, cleared, self.planted);
     }
 
-    /// Whether it was renewed or pinned within its ttl. That spares a living holder's record a note, and a pin until its
-    /// grant comes.
+    /// Whether the record was renewed or pinned within its TTL. A live holder's record then needs no note, and a pin
+    /// survives until its grant arrives.
     fn is_recent(&self, election: &str, record: Record) -> bool {
         let written = self.memory.marks_of(election, record.version).and_then(|marks| marks.holder);
         let ago_us = written.and_then(|mark| self.server.time_us.checked_sub(mark.at.time_us));

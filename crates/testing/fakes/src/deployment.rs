@@ -5,11 +5,11 @@ use std::time::Duration;
 /// What the work of a revision does after each start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Behavior {
-    /// Its probe passes after this time.
+    /// The work's probe passes after this time.
     ReadyAfter(Duration),
-    /// It has no probe, and fails after this time.
+    /// The work has no probe, and fails after this time.
     CrashesAfter(Duration),
-    /// Its probe never passes.
+    /// The work's probe never passes.
     NeverReady,
 }
 
@@ -27,9 +27,9 @@ pub enum Strategy {
 /// The pods of one revision.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ReplicaSet {
-    /// How many there are to be.
+    /// The desired number of pods.
     pub desired: usize,
-    /// How many are Ready.
+    /// The number of Ready pods.
     pub available: usize,
 }
 
@@ -47,7 +47,7 @@ impl ReplicaSet {
     }
 }
 
-/// How long the kubelet waits before it starts a container again that has had so many restarts.
+/// The kubelet's delay before it restarts a container, after this number of restarts.
 #[must_use]
 pub fn back_off(restarts: u32) -> Duration {
     Duration::from_secs(restarts.checked_sub(1).map_or(1, |doublings| 10 << doublings.min(5)).min(300))

@@ -1,32 +1,32 @@
-//! Changes of a voter's data that no request makes.
+//! Fault injection: changes to a voter's data that no request makes.
 
 use std::time::Duration;
 
 use super::{Server, StoredKey, VoterModel};
 
 impl VoterModel {
-    /// Everything is gone, as after `FLUSHALL` or a restart without data.
+    /// Deletes all data, as after `FLUSHALL` or a restart without data.
     pub fn flush(&mut self) {
         self.memory = None;
         self.keys.clear();
     }
 
-    /// The lease key is gone and nothing else, as after a stray `DEL` or an eviction.
+    /// Deletes only the lease key, as after a stray `DEL` or an eviction.
     pub fn drop_key(&mut self, election: &str) {
         self.keys.remove(election);
     }
 
-    /// All lease keys are gone.
+    /// Deletes all lease keys.
     pub fn drop_keys(&mut self) {
         self.keys.clear();
     }
 
-    /// The lease keys of other clients are gone.
+    /// Deletes the lease keys of other clients.
     pub fn drop_foreign_keys(&mut self) {
         self.keys.retain(|_, key| key.holder.is_some());
     }
 
-    /// The memory is gone and nothing else, as after a stray `DEL` or an eviction.
+    /// Deletes only the memory hash, as after a stray `DEL` or an eviction.
     pub fn drop_memory(&mut self) {
         self.memory = None;
     }

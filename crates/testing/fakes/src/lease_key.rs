@@ -9,9 +9,9 @@ use super::{RequestContext, Server};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct StoredKey {
-    /// `None`: the key is foreign.
+    /// `None` if a client other than Quorate set the key.
     pub(super) holder: Option<Ballot>,
-    /// On the server's wall clock; `None`: never.
+    /// When the key expires, on the server's wall clock. `None` means never.
     expires_ms: Option<u64>,
 }
 

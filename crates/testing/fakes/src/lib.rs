@@ -36,18 +36,19 @@ use self::lease_key::StoredKey;
 use self::marks::{Marks, RecordMarks};
 use self::renaming::IdlePeriod;
 
-/// The server under the voter at the instant of a call.
+/// The state of the voter's server at the time of a call.
 #[derive(Clone, Copy, Debug)]
 pub struct Server {
-    /// Its life.
+    /// Identifies this run of the server.
     pub run: ServerRunId,
-    /// Whether it is a primary.
+    /// Whether the server is a primary.
     pub primary: bool,
-    /// Its wall clock, in microseconds since 1970: what its keys expire by.
+    /// The server's wall clock, in microseconds since 1970. Keys expire by it.
     pub time_us: u64,
-    /// How long it has been running, in whole seconds.
+    /// How long the server has been running, in whole seconds.
     pub uptime: Duration,
-    /// It knows neither the marker nor a script of a released version, and its statistics show no loss of data.
+    /// Whether Quorate has never used the server: it knows neither the marker nor a script of a released version, and
+    /// its statistics show no loss of data.
     pub is_unused: bool,
 }
 
@@ -62,7 +63,7 @@ impl Server {
 /// What a request says about its caller: names that must agree with the memory, and the election.
 #[derive(Clone, Copy, Debug)]
 pub struct Caller<'a> {
-    /// The sorted names of its voters, as `d,e,f`; with former voters, as `a,b,c>d,e,f`.
+    /// The sorted names of the caller's voters, as `d,e,f`; with former voters, as `a,b,c>d,e,f`.
     pub lists: &'a str,
     /// What the caller calls this voter.
     pub voter: &'a str,
@@ -73,9 +74,9 @@ pub struct Caller<'a> {
 /// A response, and the release notification that was published with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ModelReply {
-    /// To the caller.
+    /// The response to the caller.
     pub response: VoterResponse,
-    /// To all subscribers.
+    /// The notification to all subscribers.
     pub notification: Option<ReleasedRecord>,
 }
 
@@ -97,7 +98,7 @@ struct Record {
 }
 
 impl Record {
-    /// Of a name that nobody has held here.
+    /// The record of a name that nobody has held at this voter.
     const NONE: Self = Self { version: 0, released: true, term: 0, ttl: None, holder: None };
 }
 
@@ -110,7 +111,7 @@ struct StoredMemory {
     floor: Option<Term>,
     highest: Term,
     waited: Duration,
-    /// What marks have proven of its age.
+    /// The memory's age, as far as marks have proven it.
     marked_age: Duration,
     marks: Marks,
     unused_for: Option<Duration>,
@@ -149,12 +150,12 @@ impl StoredMemory {
         self.floor.is_some() && (age >= wait || planted.has(Bug::NoQuarantine))
     }
 
-    /// What is left of the removed records of the election's group.
+    /// The summary of the removed records of the election's group.
     fn group_summary(&self, election: &str) -> Record {
         self.removed.get(&hash_bucket_of(election)).copied().unwrap_or(Record::NONE)
     }
 
-    /// The election's record, or what stands for it.
+    /// The election's record, or else the summary of its group.
     fn record_or_summary(&self, election: &str) -> (RecordLocation, Record) {
         if let Some(&record) = self.records.get(election) {
             return (RecordLocation::Memory, record);
@@ -175,7 +176,7 @@ pub struct VoterModel {
 }
 
 impl VoterModel {
-    /// A voter without data, with one rule left out if a test says so.
+    /// Creates a voter without data. `planted` may disable one rule, to plant a bug.
     #[must_use]
     pub fn new(planted: Mutation) -> Self {
         Self { planted, ..Self::default() }
@@ -187,7 +188,7 @@ impl VoterModel {
         self.memory.as_ref().is_some_and(|memory| memory.records.contains_key(election))
     }
 
-    /// The memory's `:voters`.
+    /// The voter list that the memory stores in `:voters`.
     #[must_use]
     pub fn electorate(&self) -> Option<&str> {
         Some(&self.memory.as_ref()?.binding.as_ref()?.electorate)
@@ -199,7 +200,7 @@ impl VoterModel {
         self.memory.as_ref().map_or(0, |memory| memory.records.len())
     }
 
-    /// How many of them somebody holds.
+    /// How many records are held.
     #[must_use]
     pub fn held(&self) -> usize {
         let records = self.memory.iter().flat_map(|memory| memory.records.values());
@@ -263,7 +264,7 @@ impl VoterModel {
         self.keys.retain(|_, key| !key.has_expired(server));
     }
 
-    /// Whether there is no memory of this life of the server, or the caller has seen it further.
+    /// Whether there is no memory from this run of the server, or the caller has seen a later state of the memory.
     fn has_lost_data(
         &self,
         server: &Server,

@@ -20,7 +20,7 @@ pub(super) struct ClockReadings {
     pub(super) time_us: u64,
 }
 
-/// At these readings, `passed` had passed.
+/// Clock readings, and the time that had already elapsed when they were taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Mark {
     pub(super) at: ClockReadings,
@@ -28,7 +28,7 @@ pub(super) struct Mark {
 }
 
 impl Mark {
-    /// How much has passed by `now`. `None`: it is another host's, or one of the clocks shows less than it did.
+    /// The elapsed time that the mark proves at `now`. `None` if the mark is another host's, or a clock has gone back.
     fn proven_elapsed(&self, now: ClockReadings, planted: Mutation) -> Option<Duration> {
         let ClockReadings { sent, time_us } = self.at;
         if sent.clock != now.sent.clock && !planted.has(Bug::MarkOfAnyClock) {
@@ -108,7 +108,7 @@ impl StoredMemory {
         self.record_marks.get(election).filter(|marks| marks.version == version)
     }
 
-    /// The same, to be changed; those of another version are dropped.
+    /// Like [`Self::marks_of`], but mutable. Drops the marks of any other version.
     pub(super) fn marks_of_mut(&mut self, election: &str, version: u64) -> &mut RecordMarks {
         let marks = self.record_marks.entry(election.into()).or_default();
         if marks.version != version {
@@ -144,7 +144,7 @@ impl RequestContext<'_> {
         }
     }
 
-    /// Leaves the observer's mark, if it has watched this version for so long.
+    /// Leaves the observer's mark, if it has watched this version for `watched`.
     pub(super) fn mark_record(&mut self, version: u64, watched: Duration) {
         let is_seen = self.has_seen_memory() && self.high_water.is_some_and(|seen| seen.version == version);
         if let Some(now) = self.clocks().filter(|_| is_seen || self.planted.has(Bug::MarkOfAnyVersion)) {

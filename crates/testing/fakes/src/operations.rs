@@ -1,4 +1,4 @@
-//! The operations.
+//! The operations that a voter handles.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use super::{ModelReply, Record, RequestContext, without_notification};
 /// How far a suggested term may be ahead of the server's clock, in ms: half of the shortest time for which a voter that
 /// lost its data grants nothing. Clocks that agree so well give equal terms at all voters.
 pub(super) const MAX_AHEAD_MS: Term = 500;
-/// One in so many grants of a name without a record clears up.
+/// Of the grants for names without a record, one in this many triggers garbage collection.
 const GRANTS_PER_GARBAGE_COLLECTION: u128 = 32;
 /// A server counts its uptime in whole seconds, of which it may show one too many; and one more for safety.
 const UPTIME_MARGIN: Duration = Duration::from_secs(2);
@@ -59,7 +59,7 @@ impl RequestContext<'_> {
         })
     }
 
-    /// Without `options` it only looks.
+    /// Without `options`, this operation only reads.
     fn observe(
         &mut self,
         place: RecordLocation,
@@ -189,7 +189,7 @@ impl RequestContext<'_> {
         VoterResponse::Granted { term, version }
     }
 
-    /// Whether the grant's reason is true of the record.
+    /// Whether the grant's precondition holds for the record.
     fn precondition_holds(
         &self,
         place: RecordLocation,

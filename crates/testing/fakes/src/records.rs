@@ -9,7 +9,7 @@ use quorate_proto::{Bug, Mutation};
 use super::{Record, RequestContext, StoredMemory, VoterListBinding, hash_bucket_of};
 
 impl RequestContext<'_> {
-    /// The memory belongs to the caller's voters from now on.
+    /// Binds the memory to the caller's voter list.
     pub(super) fn bind_voter_list(&mut self) {
         let caller = self.caller;
         let list = self.list;
@@ -37,7 +37,7 @@ impl RequestContext<'_> {
         if is_old_enough && !self.planted.has(Bug::NoPin) {
             let pinned = Record { holder: None, ttl: Some(ttl), ..rest };
             self.memory.store(self.caller.election, pinned, self.planted);
-            // Its time keeps the pin from being cleared up before the next grant.
+            // The mark's time protects the pin from garbage collection until the next grant.
             self.mark_holder(pinned.version, true);
         }
     }
@@ -48,7 +48,8 @@ impl RequestContext<'_> {
         record.released && marks.is_some() && !self.planted.has(Bug::PinRemovedByRelease)
     }
 
-    /// Leaves pins to clearing up: an attempt needs them at a quorum at once, and may fail before it has all of them.
+    /// Leaves pins to garbage collection: an attempt needs them at a quorum at once, and may fail before it has all of
+    /// them.
     pub(super) fn remove_unless_pinned(&mut self) {
         if !self.is_pinned(self.memory.record_or_summary(self.caller.election).1) {
             self.memory.remove_released(self.caller.election, self.planted);

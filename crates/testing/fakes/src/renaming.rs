@@ -50,7 +50,7 @@ impl VoterModel {
 }
 
 impl StoredMemory {
-    /// Whether it has one of the caller's lists, or both, and another voter's name.
+    /// Whether the memory has one of the caller's lists, or both, and another voter's name.
     fn is_misnamed_for(&self, caller: &Caller<'_>) -> bool {
         self.binding.as_ref().is_some_and(|binding| {
             let names = binding.electorate.split_once(' ').map_or("", |(_, names)| names);

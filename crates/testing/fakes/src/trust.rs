@@ -6,13 +6,13 @@ use super::operations::MAX_AHEAD_MS;
 use super::{RequestContext, Server, VoterModel};
 
 impl VoterModel {
-    /// The same voter for callers with this mode. Callers with different modes are left to the script.
+    /// Sets the trust mode of all callers. Callers with different modes are left to the script.
     #[must_use]
     pub fn trusting(self, trust: TrustServers) -> Self {
         Self { trust, ..self }
     }
 
-    /// The server's life as a new memory stores it. Without `INFO` it is made of the proposal and the mode.
+    /// The server's run ID as a new memory stores it. Without `INFO` it is made of the proposal and the mode.
     pub(super) fn stored_server_life(&self, server: &Server, proposal: u128) -> ServerRunId {
         let history = match self.trust {
             TrustServers::None => return server.run,

@@ -1,4 +1,4 @@
-//! Tests share one cluster, except those that break a node or the control plane, and so the pods of all tests.
+//! A lock on the cluster's nodes. Tests share them, but a test that breaks a node or the control plane runs alone.
 
 use std::cell::Cell;
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -6,9 +6,10 @@ use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 static NODES: RwLock<()> = RwLock::new(());
 
 thread_local! {
-    /// Whether the test of this thread has the nodes alone.
+    /// Whether this thread's test holds [`ExclusiveNodes`].
     static IS_EXCLUSIVE: Cell<bool> = const { Cell::new(false) };
-    /// How many shares it has. Only the first takes the lock: a second read would wait behind a test that waits to be alone.
+    /// How many [`SharedNodes`] this thread holds. Only the first takes the read lock: a second read would block behind
+    /// a waiting writer.
     static SHARED_GUARDS: Cell<u32> = const { Cell::new(0) };
 }
 
@@ -23,7 +24,7 @@ impl ExclusiveNodes {
         if let Ok(group) = std::env::var("NEXTEST_TEST_GROUP") {
             assert_eq!(group, "alone", "add this test to that group in .config/nextest.toml");
         }
-        // A test that failed has released them, too.
+        // Ignore poisoning: a failed test has released the nodes, too.
         let nodes = NODES.write().unwrap_or_else(PoisonError::into_inner);
         IS_EXCLUSIVE.set(true);
         Self { _nodes: nodes }

@@ -9,20 +9,20 @@ use super::forwarder::Forwarder;
 use super::sentinels::hosts;
 use super::{TEST_TIMEOUT, Version, start};
 
-/// A node listens for other nodes so far above its port.
+/// The distance from a node's client port to its cluster bus port.
 const BUS_PORT_OFFSET: u16 = 10_000;
 /// The primaries' slots.
 const SLOTS: [std::ops::Range<u16>; 3] = [0..5461, 5461..10923, 10923..16384];
 
-/// The cluster never fails over unless a test asks for it.
+/// A Redis Cluster that fails over only when a test requests it.
 pub struct Cluster {
-    /// The first has the slot of `quorate` at the start; the last is its replica.
+    /// The first node owns the slot of `quorate` at the start; the last is its replica.
     pub nodes: Vec<LocalServer>,
-    /// Through which the nodes reach each other.
+    /// The forwarders that carry the traffic between nodes.
     bus_forwarders: Vec<Forwarder>,
 }
 
-/// Another process may have the port of the bus.
+/// Starts a node, and retries if another process has its bus port.
 pub(super) fn start_node(options: &ServerOptions) -> LocalServer {
     let options = || options.clone().line("cluster-enabled yes");
     (0..40).find_map(|_| LocalServer::start(options()).ok()).unwrap_or_else(|| start(options()))
@@ -33,7 +33,7 @@ impl Cluster {
         Self::of(version.options())
     }
 
-    /// All nodes have these options.
+    /// Starts a cluster whose nodes all have these options.
     pub fn of(options: ServerOptions) -> Self {
         // Nodes ping each other at half of this.
         let options = options.line("cluster-node-timeout 1000").line("cluster-replica-no-failover yes");
@@ -89,7 +89,7 @@ impl Cluster {
         cluster
     }
 
-    /// With the three first nodes as witnesses.
+    /// The voter URL, with the first three nodes as witnesses.
     pub fn url(&self) -> String {
         format!("redis+cluster://{}", hosts(&self.nodes[..3]))
     }
@@ -124,7 +124,7 @@ impl Cluster {
         self.configure("cluster-node-timeout", "600000");
     }
 
-    /// No node hears of another any more.
+    /// Cuts all links between the nodes.
     pub fn cut(&self) {
         self.bus_forwarders.iter().for_each(Forwarder::cut);
     }
@@ -133,14 +133,15 @@ impl Cluster {
     pub fn partition(&self) {
         self.cut();
         self.nodes[3].command(&["CLUSTER", "FAILOVER", "TAKEOVER"]).unwrap();
-        // The others hear of it on connections of their own.
+        // The other nodes learn of the takeover on separate connections.
         wait_until("the others know of the takeover", || {
             (1..3).for_each(|other| self.meet(3, other, self.nodes[other].port() + BUS_PORT_OFFSET));
             (1..3).all(|other| self.has_replica_taken_over(other))
         });
     }
 
-    /// Moves the slot of `quorate` with its keys, as `redis-cli --cluster reshard` does. `meanwhile` runs while it is open.
+    /// Moves the slot of `quorate` with its keys, as `redis-cli --cluster reshard` does. `meanwhile` runs during the
+    /// migration.
     pub fn migrate(&self, from: usize, to: usize, meanwhile: impl FnOnce()) {
         let slot = self.slot("quorate").to_string();
         let source = &self.nodes[from];

@@ -23,7 +23,7 @@ impl FailoverFixture {
         for (primary, replica) in voters.servers.iter().zip(&replicas) {
             replicate_and_wait(replica, primary);
         }
-        // Only now: a first replica gives its primary a new replication history, which counts as a loss of data.
+        // Warm up last: a first replica gives its primary a new replication history, which counts as a loss of data.
         voters.warm_up(ttl);
         eventually("the replicas remember as much", || {
             replicas.iter().all(|replica| !memory_field(replica, ":floor").is_empty())
@@ -41,17 +41,17 @@ impl FailoverFixture {
         )
     }
 
-    /// Promotes the replica. What the primary stores from now on is lost …
+    /// Promotes the replica. Later writes to the primary are lost at [`Self::fail_over`].
     pub fn split(&self, pair: usize) {
         self.replicas[pair].replicate(None).unwrap();
     }
 
-    /// … when the address moves to the replica.
+    /// Moves the voter's address to the replica.
     pub fn fail_over(&self, pair: usize) {
         self.addresses[pair].redirect(self.replicas[pair].port());
     }
 
-    /// The way back: the old primary becomes a replica, is promoted, and misses later writes.
+    /// Prepares a failback: the old primary becomes a replica, is promoted, and misses later writes.
     pub fn promote_old_primary(&self, pair: usize) {
         replicate_and_wait(&self.voters.servers[pair], &self.replicas[pair]);
         self.voters.servers[pair].replicate(None).unwrap();

@@ -1,4 +1,4 @@
-//! One address, and behind it what a test needs: a cut or slow network, or another server.
+//! A TCP proxy that injects network faults: it can cut, delay, reset or redirect connections.
 
 use std::io::{Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -11,7 +11,7 @@ use socket2::SockRef;
 
 use super::candidate::boot_time;
 
-/// Time between two checks of a waiting connection whether the network is back.
+/// How often a blocked connection checks whether the network is back.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// How many packets may be on their way in one direction before the sender has to wait.
 const MAX_IN_FLIGHT: usize = 64;
@@ -36,7 +36,7 @@ struct Shared {
     delayed_packets: AtomicUsize,
     /// How many connections have been made to this address.
     accepted: AtomicUsize,
-    /// So many connections, from the first on, lose all their packets.
+    /// Connections with a number below this one lose all their packets.
     blackholed_connections: AtomicUsize,
     open: Mutex<Vec<Arc<Connection>>>,
 }
@@ -47,7 +47,7 @@ struct Packet {
 }
 
 struct Connection {
-    /// How many were accepted before it.
+    /// How many connections were accepted before this one.
     number: usize,
     client: TcpStream,
     upstream: TcpStream,
@@ -113,23 +113,24 @@ impl Forwarder {
         self.address.port()
     }
 
-    /// From now on bytes are neither lost nor delivered, as in a network that drops packets.
+    /// Cuts the network: data is held back until [`Self::heal`], as TCP does when packets are dropped.
     pub fn cut(&self) {
         self.shared.is_cut.store(true, Ordering::SeqCst);
     }
 
-    /// The same for data to the target only: a client gets the responses that are under way, and sends its next request.
+    /// Like [`Self::cut`], but only towards the target: a client gets the responses that are under way, and sends its
+    /// next request.
     pub fn cut_requests(&self) {
         self.shared.is_one_way.store(true, Ordering::SeqCst);
         self.cut();
     }
 
-    /// Whether data for the target waits until the network is back.
+    /// Whether data for the target is being held back.
     pub fn has_delayed_request(&self) -> bool {
         self.shared.is_cut.load(Ordering::SeqCst) && self.shared.delayed_packets.load(Ordering::SeqCst) > 0
     }
 
-    /// Repairs the network. What was under way arrives now.
+    /// Repairs the network, and delivers the data that was held back.
     pub fn heal(&self) {
         self.shared.is_cut.store(false, Ordering::SeqCst);
         self.shared.is_one_way.store(false, Ordering::SeqCst);
@@ -210,7 +211,8 @@ impl Shared {
         self.copy(&connection.upstream, &connection.client, &connection);
     }
 
-    /// Packets are under way side by side, so that the delay of one does not add to that of the next.
+    /// Forwards one direction of a connection. Packets are delayed concurrently, so that the delay of one does not add
+    /// to that of the next.
     fn copy(&self, from: &TcpStream, to: &TcpStream, connection: &Connection) {
         let (send, in_flight) = sync_channel(MAX_IN_FLIGHT);
         std::thread::scope(|scope| {

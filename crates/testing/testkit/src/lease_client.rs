@@ -26,7 +26,7 @@ pub enum Client {
 /// A request whose response has not been read. Dropping it closes the connection.
 pub struct Pending {
     stream: Box<dyn Read + Send>,
-    /// The time before it was sent.
+    /// The time just before the request was sent.
     pub sent: Moment,
 }
 
@@ -48,11 +48,11 @@ pub struct Lease {
     client: Client,
     pub id: String,
     pub term: u64,
-    /// The response to the request for it.
+    /// The response that granted the lease.
     pub granted: Response,
-    /// What the client believes.
+    /// The lease's deadlines, as the client computes them.
     pub times: ClientLease,
-    /// Why the agent has said stop.
+    /// The reason that the agent gave for stopping the work.
     pub reason: Option<String>,
 }
 
@@ -105,7 +105,7 @@ impl Client {
         }
     }
 
-    /// Begins the work of a lease that was granted. `None`: its time has passed, and it is deleted.
+    /// Starts the work of a granted lease. If it is too late for that, deletes the lease and returns `None`.
     pub fn begin(&self, granted: Response) -> Option<Lease> {
         assert_eq!(granted.code, 200, "{}", granted.text);
         let id = granted.body["id"].as_str().unwrap().to_owned();
@@ -153,13 +153,13 @@ impl Response {
 }
 
 impl Lease {
-    /// Sends a `keep` that may be held open for so long.
+    /// Sends a `keep` request that the agent may hold open for `wait`.
     pub fn send_keep(&self, wait: Duration) -> io::Result<Pending> {
         let body = json!({ "waitMs": quorate_proto::whole_ms(wait) }).to_string();
         self.client.send("POST", &format!("/leases/{}/keep", self.id), &[JSON], body.as_bytes())
     }
 
-    /// Takes in the response to a `keep`.
+    /// Updates the lease from the response to a `keep` request.
     pub fn apply_keep_response(&mut self, response: &Response) {
         assert!([200, 410].contains(&response.code), "{}", response.text);
         self.times.kept(response.sent, clock::now().at, response.promise());
@@ -172,7 +172,7 @@ impl Lease {
         response
     }
 
-    /// Keeps the lease until the agent says stop, and returns why.
+    /// Keeps the lease until the agent requests a stop, and returns the reason.
     pub fn keep_until_stopped(&mut self) -> String {
         let limit = clock::now().at.plus(TEST_TIMEOUT * 4);
         while self.reason.is_none() {
@@ -186,7 +186,7 @@ impl Lease {
         self.times.may_work(clock::now().at)
     }
 
-    /// Returns the time before the `DELETE` was sent, at which the work has ended.
+    /// Releases the lease. Returns the end of the work: the time just before the `DELETE` was sent.
     pub fn delete(self) -> Moment {
         let response = self.client.send_request("DELETE", &format!("/leases/{}", self.id), &[], b"");
         assert_eq!(response.code, 204, "{}", response.text);

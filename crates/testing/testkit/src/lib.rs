@@ -45,14 +45,15 @@ use quorate_redis::{Endpoint, Reply, Scope, Voter, VoterSettings};
 pub use self::cluster::Cluster;
 pub use self::sentinels::Sentinels;
 
-/// Longer than anything on loopback takes on a busy machine.
+/// A timeout that is longer than any loopback operation takes on a busy machine.
 pub const TEST_TIMEOUT: Duration = Duration::from_secs(15);
 pub const TTL: Duration = Duration::from_secs(10);
 pub const HOLDER_JSON: &str = r#"{"identity":"tester"}"#;
-/// As in docs/operate/redis.md. Redis 6.2 refuses it without `resetchannels`, because its users begin with all channels.
+/// The ACL rules of docs/operate/redis.md. Redis 6.2 refuses them without `resetchannels`, because its users begin with
+/// all channels.
 pub const ACL_RULES: &str = "~quorate:* resetchannels &quorate:* +evalsha +script|load +hget +hmget +hset +hdel +hscan +persist \
                           +set +get +del +pttl +pexpire +time +info +publish +subscribe +unsubscribe +ping +hello +select";
-/// As documented at version 0.1.0-pre1. It has to keep working.
+/// The ACL rules that version 0.1.0-pre1 documented. They must keep working.
 pub const LEGACY_ACL_RULES: &str = "~quorate:* resetchannels &quorate:* +eval +evalsha +script|load +hget +hmget +hset \
                                  +hincrby +persist +set +get +del +pttl +pexpire +time +info +publish +subscribe \
                                  +unsubscribe +ping +hello";
@@ -135,13 +136,13 @@ impl Version {
     }
 }
 
-/// A plain server whose log is kept if the test fails.
+/// The options of a plain server whose log is kept if the test fails.
 pub fn server_options(binary: impl Into<PathBuf>) -> ServerOptions {
     let on_log = |port, log: &str| logs::keep(&format!("server-{port}"), log);
     ServerOptions { on_log: Some(on_log), ..ServerOptions::new(binary) }
 }
 
-/// If the program is missing, the error says how to install it.
+/// Starts a server. If its program is missing, the error says how to install it.
 pub fn start(options: ServerOptions) -> LocalServer {
     LocalServer::start(options).unwrap_or_else(|error| panic!("{error}"))
 }
@@ -225,7 +226,7 @@ impl VoterFixture {
         Self { server, voter, scope: scope() }
     }
 
-    /// With a voter that has joined and that nobody holds, as after a candidate's first requests.
+    /// Creates a fixture whose voter has joined and has granted no lease, as after a candidate's first requests.
     pub async fn joined(version: Version) -> Self {
         let rig = Self::new(version);
         rig.join(100).await;
@@ -287,19 +288,19 @@ impl VoterFixture {
         self.redis(&["GET", self.scope.lease_key()])
     }
 
-    /// A field of the memory.
+    /// Reads a field of the voter's memory hash.
     pub fn field(&self, name: &str) -> String {
         self.redis(&["HGET", self.scope.memory_key(), name])
     }
 
-    /// The whole memory and the lease key, to see that nothing changed.
+    /// Dumps the memory hash and the lease key, so that a test can check that they are unchanged.
     pub fn dump_state(&self) -> String {
         let memory = self.redis(&["HGETALL", self.scope.memory_key()]);
         format!("{memory}\n-\n{}", self.lease())
     }
 }
 
-/// Makes a new memory count as an old one: it gets a floor, and an age beyond any ttl.
+/// The operation that lets a new voter vote at once: it sets a term floor, and an age beyond any TTL.
 pub fn join_as_aged(instance: Instance, floor: u64, ttl: Duration) -> Operation {
     Operation::Join {
         instance,
@@ -326,7 +327,7 @@ pub fn high_water_at(instance: Instance, version: u64) -> VersionHighWaterMark {
     VersionHighWaterMark { instance, version }
 }
 
-/// A backup, as `redis-cli` makes it.
+/// Takes a backup of the server, as `redis-cli` does.
 pub fn back_up(server: &LocalServer) {
     let file = server.directory().join("backup.rdb");
     let port = server.port().to_string();
@@ -349,7 +350,7 @@ pub fn serve_fixed_response(what: Vec<u8>, is_endless: bool) -> u16 {
 }
 
 /// The time until a condition is checked again. It grows with the wait, because a check costs about a millisecond of
-/// processor time and dozens of tests wait at once. The longest is a tenth of the renew interval of a ttl of 2 s.
+/// CPU time and dozens of tests wait at once. The longest is a tenth of the renew interval of a ttl of 2 s.
 pub fn poll_interval(waited: Duration) -> Duration {
     (waited / 4).clamp(Duration::from_millis(2), Duration::from_millis(40))
 }

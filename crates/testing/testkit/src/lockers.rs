@@ -1,4 +1,4 @@
-//! Agents whose clients take one lock all the while, and what they held when.
+//! Agents whose clients keep competing for one lock, and the history of who held it when.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -10,10 +10,10 @@ use serde_json::json;
 use crate::candidate::{Agent, Launch, boot_time, eventually};
 use crate::lease_client::Client;
 
-/// For how long a client works.
+/// How long a client holds the lock.
 const WORK_DURATION: Duration = Duration::from_millis(20);
 
-/// Work that was allowed from its beginning to its end, on `CLOCK_BOOTTIME`.
+/// An interval of work during which the client's lease was valid, on `CLOCK_BOOTTIME`.
 #[derive(Clone, Copy, Debug)]
 struct HoldInterval {
     term: u64,
@@ -21,7 +21,7 @@ struct HoldInterval {
     until: Duration,
 }
 
-/// Of all clients of the lock.
+/// The intervals in which any client held the lock.
 #[derive(Clone, Default)]
 pub struct LockHistory(Arc<Mutex<Vec<HoldInterval>>>);
 
@@ -44,7 +44,7 @@ impl LockHistory {
         eventually("the lock is taken", || self.count() > before + 5);
     }
 
-    /// Panics if two held the lock at once, or terms did not grow.
+    /// Panics if two clients held the lock at once, or terms did not grow.
     pub fn check(&self) {
         let mut holds = self.0.lock().unwrap().clone();
         holds.sort_by_key(|hold| hold.from);
@@ -55,7 +55,7 @@ impl LockHistory {
 }
 
 impl Locker {
-    /// `launch` is of [`Launch::agent`].
+    /// Starts an agent and its client. `launch` must come from [`Launch::agent`].
     pub fn start(launch: Launch, holds: &LockHistory) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let should_stop = Arc::new(AtomicBool::new(false));
@@ -82,7 +82,7 @@ fn hold(client: &Client) -> Option<HoldInterval> {
     let from = boot_time();
     std::thread::sleep(WORK_DURATION);
     let hold = Some(HoldInterval { term: lease.term, from, until: boot_time() }).filter(|_| lease.may_work());
-    // On a busy machine it may have lapsed.
+    // On a busy machine the lease may have expired.
     client.send_request("DELETE", &format!("/leases/{}", lease.id), &[], b"");
     hold
 }

@@ -8,11 +8,11 @@ use std::sync::Once;
 use std::{env, panic, process, thread};
 
 thread_local! {
-    /// The names and logs of the processes that have ended while the test of this thread went well.
+    /// The names and logs of exited processes, kept in case this thread's test fails later.
     static UNWRITTEN: RefCell<Vec<(String, String)>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Takes the whole log of a process that ends. Logs with the same name go into one file.
+/// Keeps the log of an exiting process, in case the test fails. Logs with the same name go into one file.
 pub fn keep(name: &str, log: &str) {
     static HOOK: Once = Once::new();
     if thread::panicking() {
@@ -43,7 +43,7 @@ pub fn folder() -> PathBuf {
     folder
 }
 
-/// A second panic would abort the test, and leave its processes running.
+/// Must not panic: a second panic would abort the test, and leave its processes running.
 fn write(name: &str, log: &str) {
     let path = folder().join(format!("{}.log", file_name(name)));
     let file = File::options().create(true).append(true).open(&path);
@@ -53,7 +53,7 @@ fn write(name: &str, log: &str) {
 }
 
 fn file_name(text: &str) -> String {
-    /// Linux allows 255 bytes, with the ending.
+    /// Linux allows file names of 255 bytes, including the extension.
     const MAX_LENGTH: usize = 200;
     let harmless = |one: char| if one.is_ascii_alphanumeric() || one == '_' { one } else { '-' };
     text.chars().take(MAX_LENGTH).map(harmless).collect()

@@ -15,7 +15,7 @@ use regex::Regex;
 use crate::candidate::{boot_time, since};
 use crate::{TEST_TIMEOUT, poll_interval};
 
-/// What differs from run to run, and what stands for it in the comparison.
+/// Patterns for values that differ between runs, and their placeholders.
 const REDACTIONS: [(&str, &str); 14] = [
     (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
     (r"@\[[\d.]+\]", "TIME"),
@@ -26,7 +26,7 @@ const REDACTIONS: [(&str, &str); 14] = [
     (r"-[0-9bcdf]{5,10}-[a-z0-9]{5}\b", "-POD"),
     (r"revision [0-9bcdf]{5,10}\b", "revision HASH"),
     (r"\b10(\.\d+){3}\b", "ADDRESS"),
-    // Of a server. Quorate's own begins with 0.
+    // A server's version. Quorate's own version begins with 0.
     (r"\b[1-9]\d*\.\d+\.\d+\b", "VERSION"),
     (r"[+-]?\b(\d+m ?)?\d+(\.\d+)? ?(µs|ms|s|m)\b", "DURATION"),
     (r#"(_ms=|Ms":|-ms: |pid=)[\d.]+"#, "${1}NUMBER"),
@@ -83,7 +83,7 @@ fn blocks_in(text: &str, language: &str) -> Vec<String> {
     pieces.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).map(str::to_owned).collect()
 }
 
-/// An example of output.
+/// An example of a program's output in the manual.
 pub struct DocumentedOutput {
     place: String,
     commands: Option<String>,
@@ -99,7 +99,7 @@ impl DocumentedOutput {
         Self { place, commands: blocks_in(before, "sh").pop(), output: blocks_in(after, "console").remove(0) }
     }
 
-    /// The last block of shell before it.
+    /// The last shell block before the example.
     pub fn commands(&self) -> &str {
         self.commands.as_ref().unwrap()
     }
@@ -114,7 +114,7 @@ impl DocumentedOutput {
         assert!(self.is(printed), "{} is\n{}\nbut this was printed:\n{printed}", self.place, self.output);
     }
 
-    /// Repeats a command that only reads, until its output is the one that is shown.
+    /// Repeats a read-only command until its output matches the example.
     #[track_caller]
     pub fn assert_eventually_matches(&self, mut run: impl FnMut() -> String) {
         let begun = boot_time();
@@ -126,7 +126,7 @@ impl DocumentedOutput {
         self.assert_matches(&printed);
     }
 
-    /// Its lines that a log does not have, in any order.
+    /// The lines of the example that `log` lacks. Their order is ignored.
     pub fn missing_from(&self, log: &str) -> Vec<&str> {
         let log = normalize(log);
         let is_logged = |line: &str| {

@@ -1,12 +1,12 @@
-//! Servers that are missing here, or that respond when a test wants it: they speak the protocol and store nothing.
+//! Mock Redis servers, for products that tests cannot install and for scripted responses. They store nothing.
 
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// A port whose connections respond to each command with `reply`, which gets the number of the connection, from 0 on,
-/// and the words of the command. `None` sends nothing. Ends with the process.
+/// A mock server that responds to each command with `reply`, which gets the number of the connection, from 0 on, and
+/// the words of the command. `None` sends nothing. Ends with the process.
 pub struct Mock {
     port: u16,
     open: Arc<AtomicUsize>,

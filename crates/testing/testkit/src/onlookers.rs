@@ -1,4 +1,4 @@
-//! What clients see of candidates: which claimed to lead, and when, on `CLOCK_BOOTTIME`.
+//! Samples which candidates claim to lead, and when, on `CLOCK_BOOTTIME`.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -9,22 +9,22 @@ use std::time::Duration;
 
 use super::candidate::{Agent, body, boot_time, send_request};
 
-/// Time between two rounds of requests to one candidate. A round takes some milliseconds of processor time.
+/// Time between two rounds of requests to one candidate. A round takes some milliseconds of CPU time.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The requests to which a leader says yes: to the first two until `soft`, to the others until `until`.
+/// The endpoints that report leadership: the first two until the deadline `soft`, the others until `until`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaderEndpoint {
     Leaderz,
     Readyz,
     Status,
     Metrics,
-    /// The first event, or any later one.
+    /// Any event of `/watch`.
     Watch,
 }
 
 impl LeaderEndpoint {
-    /// The requests whose response has an end.
+    /// The endpoints that do not stream.
     pub const ALL: [Self; 4] = [Self::Leaderz, Self::Readyz, Self::Status, Self::Metrics];
 
     fn path(self) -> &'static str {
@@ -69,7 +69,7 @@ fn header(response: &str, prefix: &str) -> Option<u64> {
     response.split_once(prefix)?.1.split("\r\n").next()?.parse().ok()
 }
 
-/// One yes, computed between the two instants.
+/// One response in which a candidate claimed to lead, with the times of request and response.
 #[derive(Clone, Debug)]
 pub struct LeaderSample {
     pub identity: String,
@@ -77,7 +77,8 @@ pub struct LeaderSample {
     pub term: Option<u64>,
     pub sent: Duration,
     pub received: Duration,
-    /// Only of [`LeaderEndpoint::Leaderz`], [`LeaderEndpoint::Status`] and [`LeaderEndpoint::Watch`].
+    /// The remaining validity of the lease. Reported only by [`LeaderEndpoint::Leaderz`], [`LeaderEndpoint::Status`]
+    /// and [`LeaderEndpoint::Watch`].
     pub validity: Duration,
 }
 
@@ -92,7 +93,7 @@ impl LeaderSampler {
         Self::at(agents.iter().map(|agent| (agent.identity.clone(), agent.address)).collect())
     }
 
-    /// The same for the processes that are, or will be, at these addresses.
+    /// Starts sampling the candidates that listen, or will listen, at these addresses.
     pub fn at(candidates: Vec<(String, SocketAddr)>) -> Self {
         let should_stop = Arc::new(AtomicBool::new(false));
         let thread = |(identity, address): (String, SocketAddr)| {
@@ -100,11 +101,11 @@ impl LeaderSampler {
             std::thread::spawn(move || {
                 let mut samples = Vec::new();
                 loop {
-                    // Read before the round, so that one whole round follows the end of the watch.
+                    // Read before the round, so that one whole round follows the request to stop.
                     let is_last = should_stop.load(Ordering::SeqCst);
                     for endpoint in LeaderEndpoint::ALL {
                         let sent = boot_time();
-                        // A candidate that has ended or is stopped does not respond, which is not a yes.
+                        // A candidate that has exited or is suspended does not respond, and so yields no sample.
                         let Ok((code, response)) = send_request(address, endpoint.path()) else { continue };
                         let received = boot_time();
                         if endpoint.reports_leader(code, &response) {
@@ -124,7 +125,7 @@ impl LeaderSampler {
         Self { threads: candidates.into_iter().map(thread).collect(), should_stop }
     }
 
-    /// Ends the watch; panics if there were two leaders at the same time.
+    /// Stops sampling, and returns the samples. Panics if two candidates led at the same time.
     pub fn finish(self) -> Vec<LeaderSample> {
         self.should_stop.store(true, Ordering::SeqCst);
         let samples: Vec<_> = self.threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect();
@@ -133,7 +134,7 @@ impl LeaderSampler {
     }
 }
 
-/// A term has one leader, and no yes of a term comes after a yes of a later one.
+/// Asserts that each term has one leader, and that no sample of a term follows a sample of a later term.
 pub fn assert_single_leader(samples: &[LeaderSample]) {
     let mut first: BTreeMap<u64, &LeaderSample> = BTreeMap::new();
     for (sample, term) in samples.iter().filter_map(|sample| Some((sample, sample.term?))) {
@@ -150,7 +151,7 @@ pub fn assert_single_leader(samples: &[LeaderSample]) {
     }
 }
 
-/// When the last request was sent to which the candidate said yes.
+/// When the last request was sent to which the candidate responded as the leader.
 pub fn last_leader_sample_at(samples: &[LeaderSample], identity: &str, endpoint: LeaderEndpoint) -> Duration {
     let matching = samples.iter().filter(|sample| sample.identity == identity && sample.endpoint == endpoint);
     matching

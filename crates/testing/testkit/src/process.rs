@@ -31,7 +31,7 @@ pub fn unshare_options<'a>(options: &[&'a str]) -> Vec<&'a str> {
     }
 }
 
-/// What a command printed; if it failed, also its errors.
+/// A command's stdout. If the command failed, an error that also has its stderr.
 pub fn outcome(output: Output) -> Result<String, String> {
     let text = |bytes| String::from_utf8(bytes).unwrap();
     if output.status.success() {
@@ -41,12 +41,12 @@ pub fn outcome(output: Output) -> Result<String, String> {
     }
 }
 
-/// What a command prints, which has to succeed.
+/// Runs a command, asserts success, and returns its stdout.
 pub fn stdout_of(command: &mut Command) -> String {
     outcome(command.output().unwrap()).unwrap_or_else(|reported| panic!("{command:?}: {reported}"))
 }
 
-/// A process that is killed and reaped with its value.
+/// A process that is killed and reaped when dropped.
 pub struct Process(pub Child);
 
 impl Process {
@@ -64,7 +64,7 @@ impl Process {
         Pid::from_raw(i32::try_from(self.id()).unwrap())
     }
 
-    /// With `SIGSTOP`, returns when all threads have stopped.
+    /// Sends a signal. With `SIGSTOP`, returns when all threads have stopped.
     pub fn signal(&self, signal: Signal) {
         assert!(
             !(matches!(signal, Signal::SIGINT | Signal::SIGQUIT) && is_ignored_by_tests(signal)),

@@ -18,7 +18,7 @@ use crate::{REPOSITORY, eventually};
 
 pub const USER: &str = "puller";
 pub const PASSWORD: &str = "sesame";
-/// Of [`PASSWORD`], by bcrypt at its lowest cost.
+/// The bcrypt hash of [`PASSWORD`], at the lowest cost.
 const PASSWORD_HASH: &str = "$2b$04$GnGaZ35K1Lv2wDyhWyfVker6WE0isAtROy/PdbvcpzBHfXxOs2Qnq";
 
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
@@ -26,15 +26,15 @@ const INDEX: &str = "application/vnd.oci.image.index.v1+json";
 
 #[derive(Default)]
 pub struct RegistryOptions {
-    /// Instead of a free port on loopback.
+    /// The address to listen on. The default is a free port on loopback.
     pub address: Option<SocketAddr>,
-    /// Whether it wants [`USER`] and [`PASSWORD`].
+    /// Whether the registry requires [`USER`] and [`PASSWORD`].
     pub has_password: bool,
-    /// Its certificate and its key in PEM, instead of plain HTTP.
+    /// The certificate and key in PEM. Without them, the registry serves plain HTTP.
     pub tls: Option<(String, String)>,
 }
 
-/// Ends with its value.
+/// A running registry, stopped when dropped.
 pub struct Registry {
     _process: Process,
     address: SocketAddr,
@@ -44,16 +44,16 @@ pub struct Registry {
 
 #[derive(Clone)]
 pub struct Image {
-    /// As `linux/amd64`.
+    /// The platform, such as `linux/amd64`.
     pub platform: String,
-    /// With `Entrypoint`, `Cmd`, `Env`, `User`, `StopSignal`, ….
+    /// The image configuration: `Entrypoint`, `Cmd`, `Env`, `User`, `StopSignal`, ….
     pub config: Value,
-    /// Archives of tar, not compressed.
+    /// The layers, as uncompressed tar archives.
     pub layers: Vec<Vec<u8>>,
 }
 
 impl Image {
-    /// For this machine, without layers.
+    /// An image without layers, for this machine's platform.
     pub fn new(config: Value) -> Self {
         let architecture = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
         Self { platform: format!("linux/{architecture}"), config, layers: Vec::new() }
@@ -134,7 +134,7 @@ impl Registry {
         Self { _process: process, address, folder, _port: port }
     }
 
-    /// What the names of its images begin with.
+    /// The registry part of its images' names.
     pub fn host(&self) -> String {
         self.address.to_string()
     }
@@ -144,13 +144,13 @@ impl Registry {
         json!({"auths": {self.host(): {"username": USER, "password": password}}}).to_string()
     }
 
-    /// `name` is `REPOSITORY:TAG`. Returns the name for a container.
+    /// Stores an image as `name`, which is `REPOSITORY:TAG`. Returns the full image reference.
     pub fn push(&self, name: &str, image: &Image) -> String {
         self.store_image(name, image);
         self.tag(name, &image.manifest())
     }
 
-    /// The same for an image of several platforms.
+    /// Like [`Self::push`], for a multi-platform image.
     pub fn push_index(&self, name: &str, images: &[Image]) -> String {
         let entry = |image: &Image| {
             self.store_image(name, image);

@@ -9,13 +9,13 @@ use super::failover::replicate_and_wait;
 use super::forwarder::Forwarder;
 use super::{TEST_TIMEOUT, Version, start};
 
-/// The Sentinels never fail over unless a test asks for it.
+/// A primary, its replica and their Sentinels, which fail over only when a test requests it.
 pub struct Sentinels {
     pub sentinels: Vec<LocalServer>,
-    /// The first is the primary at the start.
+    /// The first server is the primary at the start.
     pub servers: Vec<LocalServer>,
     options: ServerOptions,
-    /// The others still list them, so their ports stay reserved.
+    /// Replaced Sentinels. The others still list them, so their ports stay reserved.
     replaced: Vec<LocalServer>,
 }
 
@@ -26,7 +26,7 @@ impl Sentinels {
         Self::of(&version.options())
     }
 
-    /// Servers and Sentinels have these options.
+    /// Starts the servers and Sentinels with these options.
     pub fn of(options: &ServerOptions) -> Self {
         let servers = vec![start(options.clone()), start(options.clone())];
         replicate_and_wait(&servers[1], &servers[0]);
@@ -43,7 +43,7 @@ impl Sentinels {
         format!("redis+sentinel://{}/main", self.hosts())
     }
 
-    /// With one address of this host.
+    /// A voter URL whose only Sentinel address is this local port.
     pub fn url_at(port: u16) -> String {
         format!("redis+sentinel://127.0.0.1:{port}/main")
     }
@@ -110,7 +110,7 @@ impl Sentinels {
 
     /// Promotes a server as an operator does it: without the Sentinels, which are only told.
     pub fn fail_over_by_hand(&self, server: usize) {
-        // All first, or one would tell another of its higher epoch.
+        // Do this on all Sentinels first, or one would spread its higher epoch to another.
         for sentinel in &self.sentinels {
             sentinel.command(&["SENTINEL", "REMOVE", "main"]).unwrap();
         }
@@ -131,7 +131,7 @@ impl Sentinels {
         self.fail_over();
     }
 
-    /// The index of the server that this Sentinel names.
+    /// The index of the server that this Sentinel reports as the primary.
     pub fn primary_reported_by(&self, sentinel: usize) -> usize {
         let address =
             self.sentinels[sentinel].command(&["SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main"]).unwrap();
@@ -174,7 +174,7 @@ impl Sentinels {
         self.wait_for_primary(1 - old, || {});
     }
 
-    /// A Sentinel that has waited for the processor for two seconds does nothing for thirty.
+    /// A Sentinel that gets no CPU time for 2 s enters TILT mode, and does nothing for 30 s.
     fn wait_for_primary(&self, server: usize, trigger_failover: impl Fn()) {
         let begun = boot_time();
         while (0..self.sentinels.len()).any(|sentinel| self.primary_reported_by(sentinel) != server) {

@@ -10,21 +10,22 @@ use nix::unistd::Pid;
 use crate::candidate::{boot_time, eventually, since};
 use crate::{TEST_TIMEOUT, poll_interval};
 
-/// A thread that never sleeps has finished its step after this much processor time, in ticks of 10 ms.
+/// A thread that never sleeps has finished its step after this much CPU time, in ticks of 10 ms.
 const MAX_STEP_TICKS: u64 = 3;
-/// The wait for an uninterruptible sleep. A page fault is over by then, and a frozen thread stays in that state.
+/// How long to wait for a thread in an uninterruptible sleep. A page fault is over by then, and a frozen thread stays
+/// in that state.
 const MAX_BLOCKED: Duration = Duration::from_millis(20);
 
 pub(crate) struct Thread {
     path: PathBuf,
-    /// The first 15 bytes.
+    /// The first 15 bytes of the thread's name.
     pub(crate) name: String,
     state: char,
     ticks: u64,
 }
 
 impl Thread {
-    /// `None` if it has ended.
+    /// `None` if the thread has exited.
     fn read(path: &Path) -> Option<Self> {
         let stat = std::fs::read_to_string(path).ok()?;
         let (name, rest) = stat.split_once('(')?.1.rsplit_once(") ")?;
@@ -66,7 +67,7 @@ pub(crate) fn wait_until_stopped(process: Pid) {
     });
 }
 
-/// For a process that is not a child of this one.
+/// Waits for the exit of a process that is not a child of this one.
 pub(crate) fn wait_until_dead(process: Pid) {
     eventually("the process ends", || of(process).iter().all(|thread| thread.state == 'Z'));
 }

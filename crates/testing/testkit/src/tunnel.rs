@@ -1,12 +1,12 @@
-//! A way from a cluster of `scripts/cluster.sh` to a port of this host's loopback.
+//! A tunnel from a cluster of `scripts/cluster.sh` to a port of this host's loopback.
 
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-/// Open until it is dropped.
+/// A tunnel, closed when dropped.
 pub struct Tunnel {
-    /// Where it begins in the cluster.
+    /// The tunnel's address inside the cluster.
     pub address: String,
     child: Child,
 }

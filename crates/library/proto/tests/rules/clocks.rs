@@ -5,7 +5,7 @@ use quorate_proto::{EndReason, Mutation};
 
 use super::simulator::{Link, Simulator, TTL};
 
-/// Its `CLOCK_BOOTTIME` advances by a ttl, and `CLOCK_MONOTONIC_RAW` does not.
+/// The participant's `CLOCK_BOOTTIME` advances by a ttl, and `CLOCK_MONOTONIC_RAW` does not.
 fn suspend(sim: &mut Simulator, participant: usize) {
     sim.participants[participant].ahead += TTL;
     sim.participants[participant].suspended += TTL;

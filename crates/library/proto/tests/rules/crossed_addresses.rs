@@ -12,7 +12,7 @@ use super::{assert_only_with_bug, assert_only_without_bug};
 const RIGHT: [usize; 3] = [0, 1, 2];
 const CROSSED: [usize; 3] = [1, 0, 2];
 
-/// Voters 0 and 1 restart empty, and candidate 0 has their addresses crossed for so long.
+/// Voters 0 and 1 restart empty, and candidate 0 has their addresses crossed for `time`.
 fn with_addresses_swapped_for(time: Duration, trust: TrustServers, planted: Mutation) -> Simulator {
     let mut sim = Simulator::new(3, 2, planted).trusting(trust);
     sim.start(0);

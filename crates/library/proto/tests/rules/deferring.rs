@@ -84,7 +84,7 @@ fn queued_candidate_awaits_turn_and_polls_before_campaigning() {
     assert_eq!(took[0], took[1], "no attempt has failed");
 }
 
-/// The time from a release until a waiter leads, if its turn comes so long after the release was sent.
+/// The time from a release until a waiter leads, if its turn comes `turn_after` after the release was sent.
 fn handover_latency(turn_after: Duration) -> Duration {
     let mut sim = Simulator::with_standbys(3, 1, Mutation::none());
     sim.send_event(1, Event::Queued);

@@ -133,7 +133,7 @@ fn dead_sentinels_block_majority_for_only_one_minute() {
     assert!(!new_process_finds_primary(&three(3600, 4)), "with this quorum there are seven");
 }
 
-/// As after a rolling update that starts each new Sentinel before it stops the old one.
+/// Dead Sentinels remain after a rolling update that starts each new Sentinel before it stops the old one.
 #[test]
 fn long_dead_sentinels_count_only_through_quorum_setting() {
     let long_dead = |id, up: &str, dead, quorum| {

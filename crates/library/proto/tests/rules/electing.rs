@@ -1,4 +1,4 @@
-//! Rules 3 to 5.
+//! Winning an election (protocol.md, rules 3 to 5).
 
 use std::time::Duration;
 

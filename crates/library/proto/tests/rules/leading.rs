@@ -1,4 +1,4 @@
-//! Rules 6, 8, 12 and the trip-wires.
+//! Leading (protocol.md, rules 6, 8 and 12, and the trip-wires).
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Messages in the laboratory. Each takes 100 µs.
+//! Messages in the simulator. Each takes 100 µs.
 
 use std::time::Duration;
 
@@ -102,13 +102,13 @@ impl Simulator {
         }
     }
 
-    /// Those that are under way.
+    /// Drops this sender's notifications that are in flight.
     pub fn lose_notifications_of(&mut self, sender: usize) {
         self.in_flight
             .retain(|sent| !matches!(sent.message, Message::Notification { voter, .. } if voter == sender));
     }
 
-    /// The message that has been under way for longest arrives.
+    /// Delivers the oldest message in flight.
     pub(super) fn deliver_next(&mut self) {
         if let Some(InFlightMessage { message, .. }) = self.in_flight.pop_front() {
             self.deliver(message);
@@ -225,7 +225,6 @@ impl Simulator {
         }
     }
 
-    /// Gives this voter a floor.
     pub fn set_term_floor(&mut self, voter: VoterIndex, floor: Term) {
         let instance = self.observe(voter).memory.instance;
         let add = Duration::ZERO;
@@ -241,7 +240,7 @@ impl Simulator {
         assert_eq!(self.send_directly(voter, join), VoterResponse::Joined);
     }
 
-    /// Responses that were held back arrive now.
+    /// Delivers the responses that were held back.
     pub fn deliver_held(&mut self, participant: usize) {
         self.deliver_oldest_held(participant, usize::MAX);
     }

@@ -11,7 +11,7 @@ use quorate_proto::{
 use super::assert_only_with_bug;
 use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
-/// Another name in the group of the laboratory's election, and one in another group.
+/// Another name in the group of the simulator's election, and one in another group.
 pub(super) fn other_names() -> [String; 2] {
     let group = hash_bucket_of(super::simulator::ELECTION);
     let name = |shares: bool| {

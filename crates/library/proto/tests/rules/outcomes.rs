@@ -1,4 +1,4 @@
-//! What has happened in the laboratory: who leads, and what candidates have reported and requested.
+//! What has happened in the simulator: who leads, and what candidates have reported and requested.
 
 use std::time::Duration;
 
@@ -60,7 +60,7 @@ impl Simulator {
             .collect()
     }
 
-    /// Every floor that it gave: when, and to which voter.
+    /// Every floor that the participant set: when, and to which voter.
     pub fn floors(&self, participant: usize) -> Vec<(Duration, usize, Term)> {
         let requests = self.requests.iter().filter(|(_, sender_index, _, _)| *sender_index == participant);
         requests

@@ -223,7 +223,7 @@ fn split_vote_does_not_wait_for_newly_frozen_voter() {
     assert!(took <= 60 * ONE_WAY_DELAY, "long before the voter timeout: {took:?}");
 }
 
-/// The same, but the third voter was known to be free, and was asked.
+/// The third voter was known to be free, so it was sent a grant request.
 #[test]
 fn split_vote_does_not_wait_for_unanswered_grant() {
     let mut sim = Simulator::with_standbys(3, 2, Mutation::none());
@@ -240,7 +240,8 @@ fn split_vote_does_not_wait_for_unanswered_grant() {
     assert!(took <= 90 * ONE_WAY_DELAY, "long before the voter timeout: {took:?}");
 }
 
-/// Each holds voters that others need. The one with the first voter goes on, and takes those that others release.
+/// Each candidate holds voters that others need. The one with the first voter goes on, and takes those that others
+/// release.
 #[test]
 fn split_vote_has_immediate_winner() {
     for voters in [3, 5, 7] {

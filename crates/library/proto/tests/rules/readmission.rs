@@ -1,4 +1,4 @@
-//! Rule 7.
+//! Readmitting a voter (protocol.md, rule 7).
 
 use quorate_proto::{Bug, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, Standing, Term};
 
@@ -123,7 +123,7 @@ fn leader_below_quorum_readmits_voter_with_older_term() {
     assert_eq!((sim.leads(1), sim.terms(1).len()), (true, 1));
 }
 
-/// That term may be the one of a newer leadership, which a leader with a stopped clock would not notice otherwise.
+/// The voter's term may belong to a newer leadership, which a leader with a stopped clock would not notice otherwise.
 #[test]
 fn readmitting_voter_with_newer_term_needs_fresh_confirms() {
     assert_only_with_bug(Bug::AdoptOverLaterTerm, |planted| {

@@ -163,7 +163,7 @@ fn no_recovery_after_the_machine_was_paused() {
     });
 }
 
-/// A step back could hide a pause.
+/// A backward step of the clock could hide a pause.
 #[test]
 fn no_recovery_if_voter_clock_fell_behind() {
     assert_only_with_bug(Bug::RecoveryWithoutClockCheck, |planted| {

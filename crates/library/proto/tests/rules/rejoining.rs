@@ -212,7 +212,7 @@ fn reset_with_unreadable_voters_assumes_max_ttl() {
     assert_only_with_bug(Bug::UnreadableTtlIgnored, |planted| has_two_leaders_after_data_loss(planted, true));
 }
 
-/// As in a first installation in which one server takes longer to start.
+/// In a first installation, one server may take longer to start.
 #[test]
 fn staggered_first_start_does_not_assume_max_ttl() {
     let mut sim = Simulator::new(3, 2, Mutation::none());

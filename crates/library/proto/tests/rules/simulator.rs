@@ -1,4 +1,4 @@
-//! A laboratory: candidates and voters in virtual time, with links that can be cut or hold responses back. All clocks
+//! A simulator: candidates and voters in virtual time, with links that can be cut or hold responses back. All clocks
 //! run at the same rate. Starts are in `starting`, the messages in `messages`, and what tests read in `outcomes`.
 
 use std::collections::VecDeque;
@@ -23,7 +23,7 @@ pub struct Participant {
     /// Which election it takes part in.
     pub election: &'static str,
     pub reported: Vec<Action>,
-    /// Without repetitions in a row.
+    /// The candidate's decisions, without consecutive duplicates.
     pub decisions: Vec<Decision>,
     /// Participants with the same id run on one host.
     pub clock: ClockId,
@@ -110,7 +110,7 @@ impl Simulator {
         sim
     }
 
-    /// The same, before anybody has started, with this mode.
+    /// Sets the trust mode. Call it before any candidate starts.
     pub fn trusting(mut self, trust: quorate_proto::TrustServers) -> Self {
         self.settings.trust_servers = trust;
         self.voters = self.voters.into_iter().map(|voter| voter.trusting(trust)).collect();
@@ -272,7 +272,7 @@ impl Simulator {
         self.send_event(participant, Event::Resign { cooldown: cooldown_duration });
     }
 
-    /// Makes it poll one voter. Its other requests are lost meanwhile.
+    /// Makes the participant poll one voter. Its other requests are lost meanwhile.
     pub fn force_poll(&mut self, participant: usize, voter: usize) {
         let before = self.links[participant].clone();
         self.links[participant].fill(Link::Cut);

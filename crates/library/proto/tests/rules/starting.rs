@@ -1,4 +1,4 @@
-//! Starts candidates and servers in the laboratory.
+//! Starts candidates and servers in the simulator.
 
 use std::time::Duration;
 
@@ -131,13 +131,11 @@ impl Simulator {
         self.participants[participant].candidate = None;
     }
 
-    /// The voter's server is started again without data.
     pub fn restart_empty(&mut self, voter: usize) {
         self.voters[voter].flush();
         self.restart_with_data(voter);
     }
 
-    /// The voter's server is started again with its data.
     pub fn restart_with_data(&mut self, voter: usize) {
         self.servers[voter].run = self.fresh_run();
     }

@@ -1,4 +1,4 @@
-//! Two lists of voters in the laboratory: candidates that have both, and the command, whose rounds take no time.
+//! Two lists of voters in the simulator: candidates that have both, and the command, whose rounds take no time.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use quorate_proto::{
 use super::simulator::{ELECTION, Simulator, TTL};
 use super::starting::TestRng;
 
-/// A term that no clock of the laboratory reaches: only the voters' data can make the next one larger.
+/// A term that no clock of the simulator reaches: only the voters' data can make the next one larger.
 pub const HUGE_TERM: Term = 1 << 45;
 /// A candidate with both lists of version 0.1.0: it leads by the former list alone until it reads of the change.
 pub const LEGACY_JOINT_LIST_BEHAVIOUR: Mutation = Mutation::bug(Bug::FormerListAloneAtFirst);
@@ -125,7 +125,7 @@ impl Simulator {
         command.change.step() == ChangeStep::Done
     }
 
-    /// A whole change.
+    /// Runs a change of voters to completion.
     pub fn change(&mut self, lists: &'static str) {
         assert!(self.run(&mut self.command(lists, &[]), 2 * TTL));
     }

@@ -84,7 +84,7 @@ fn frozen_server_clock_does_not_block_failover_forever() {
     sim.start(1);
     sim.advance(TTL);
     sim.crash(0);
-    // Every server's clock stops: each step of the laboratory's time is taken back from it.
+    // Every server's clock stops: each step of the simulator's time is taken back from it.
     let begun = sim.now();
     for _ in 0..300 {
         sim.advance(TTL / 100);
@@ -258,7 +258,7 @@ fn new_standby_polls_twice_to_measure_round_trip() {
     }
 }
 
-/// Its grants and confirms have shown the round trips.
+/// The candidate's grants and confirms have shown the round trips.
 #[test]
 fn immediately_elected_candidate_polls_only_once() {
     let mut sim = Simulator::with_leader(5, 2, Mutation::none());

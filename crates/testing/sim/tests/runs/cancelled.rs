@@ -8,7 +8,7 @@ use quorate_api::{Assignment, Balance, Elections, Voters};
 
 use super::*;
 
-/// Of each packet. A call is dropped while a request is on its way, or a response.
+/// The delay of each packet. A call is dropped while a request is on its way, or a response.
 const DELAY: Duration = Duration::from_millis(10);
 
 /// A call that takes a name, and releases it if it gets that far.
@@ -27,14 +27,14 @@ enum Call {
 /// When a call is dropped.
 #[derive(Clone, Copy, Debug)]
 enum DropPoint {
-    /// When it is woken after so many polls: what it has waited for has happened, and it never learns that.
+    /// When the call is woken after this many polls, so that it never sees the result that it waited for.
     Woken(u32),
-    /// After so many delays.
+    /// After this multiple of [`DELAY`].
     Delays(u32),
 }
 
 impl Call {
-    /// What it does with what it has won is not the subject, so each says at once that no work has begun.
+    /// Makes the call. If it wins a name, it reports at once that no work has begun.
     async fn make(self, voters: &Voters, rival: &Voters, name: &str) {
         let election = || Election::builder(name).start(voters).unwrap();
         match self {
@@ -62,7 +62,7 @@ impl Call {
     }
 }
 
-/// All that a call may lock.
+/// All names that a call may lock.
 fn names(name: &str) -> [String; 2] {
     [name.to_owned(), format!("{name} #1")]
 }

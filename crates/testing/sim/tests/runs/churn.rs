@@ -6,7 +6,7 @@ use quorate_sim::workloads::rollouts::{Deployment, Strategy};
 use super::rollouts::{CRASHES, GOOD, install_deployment};
 use super::*;
 
-/// Evicts the leader so often, and waits for a scrape.
+/// Evicts the leader `times` times, and waits for a scrape.
 async fn evict(deployment: &mut Deployment, times: usize) {
     for _ in 0..times {
         deployment.evict_leader();

@@ -15,7 +15,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::*;
 
-/// What was reported.
 #[derive(Default)]
 pub struct RecordedMetrics(Mutex<Vec<MetricEvent>>);
 
@@ -191,7 +190,7 @@ fn renewal_before_hard_deadline_clears_jeopardy() {
     });
 }
 
-/// It needs longer than a ttl to stop, so renewals have to go on.
+/// Work that needs longer than a ttl to stop, so renewals have to go on.
 struct SlowWork;
 
 impl Work for SlowWork {

@@ -6,7 +6,7 @@ fn run_on_five_voters(script: impl AsyncFnOnce(&Arc<World>)) {
     assert_no_loss(&run_with_voters(5, script));
 }
 
-/// Ends the leader so often, and starts its host's next candidate. Returns the longest time without a leader.
+/// Stops the leader `count` times, and starts its host's next candidate. Returns the longest time without a leader.
 async fn max_handover(world: &Arc<World>, count: usize) -> Duration {
     for _ in 0..count {
         let leader = *holders(world).last().unwrap();

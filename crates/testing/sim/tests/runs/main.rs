@@ -53,7 +53,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const VOTER_JOIN_TIME: Duration = Duration::from_secs(12);
 const OPERATOR_HOST: usize = 7;
 
-/// With three voters, each 1 ms away.
+/// Runs a script with three voters, each 1 ms away.
 fn run(script: impl AsyncFnOnce(&Arc<World>)) -> History {
     run_with_voters(3, script)
 }
@@ -114,7 +114,7 @@ fn break_links(world: &Arc<World>, links: Links, fault: LinkFault, duration: Dur
     Fault::Link(links, fault).inject(world, duration);
 }
 
-/// Of three voters.
+/// Stalls two of the three voters.
 fn stall_majority(world: &Arc<World>, duration: Duration) {
     for voter in 1..3 {
         break_links(world, links(None, voter), LinkFault::RequestsHeld, duration);
@@ -130,7 +130,7 @@ fn set_foreign_key(world: &World, voter: usize, name: &str) {
     world.redis(voter, &["SET", &format!("quorate:{{{name}}}:lease"), "another"]);
 }
 
-/// With connections of its own, as another program would have.
+/// An election with connections of its own, as another program would have.
 fn election(process: &Process, identity: &str) -> Election {
     Election::builder(NAME).identity(identity).start(&connect(process)).unwrap()
 }
@@ -149,7 +149,7 @@ fn candidate(world: &Arc<World>, host: usize) -> Arc<Process> {
     world.start(host, |process| elections::candidate(process, 0))
 }
 
-/// Starts a leader on host 0, and so many standbys on the next hosts.
+/// Starts a leader on host 0, and standbys on the next hosts.
 async fn leader_and_standbys(world: &Arc<World>, standbys: usize) -> Arc<Process> {
     let leader = candidate(world, 0);
     sleep(VOTER_JOIN_TIME).await;

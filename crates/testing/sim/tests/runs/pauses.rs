@@ -260,7 +260,7 @@ async fn pause_for(world: &Arc<World>, duration: Duration, reason: &'static str)
     .await
 }
 
-/// By then the voters have nothing of the first one any more, and the candidates remember it.
+/// The voters have dropped the first pause by then, but the candidates still remember it.
 #[test]
 fn candidates_obey_new_pause_after_previous_expired() {
     run(async |world| {

@@ -10,7 +10,7 @@ fn preferred(world: &Arc<World>, host: usize) -> Arc<Process> {
     world.start(host, |process| elections::candidate(process, 100))
 }
 
-/// On host 0.
+/// Starts the leader on host 0.
 async fn leader_with_failback(world: &Arc<World>, after: Duration) {
     world.start(0, async move |process| {
         let builder = Election::builder(NAME).identity(process.identity()).priority(100);
@@ -45,7 +45,7 @@ fn lower_priority_leads_only_without_higher_priority() {
     });
 }
 
-/// As without `failback`, the default.
+/// This is the default behaviour, without `failback`.
 #[test]
 fn returning_higher_priority_waits_for_handover() {
     run(async |world| {
@@ -89,7 +89,7 @@ fn failback_waits_until_flapping_site_is_stable() {
     });
 }
 
-/// What it last said of itself stays at the voters for a while.
+/// The crashed leader's last heartbeat stays at the voters for a while.
 #[test]
 fn no_failback_to_crashed_preferred_leader() {
     let history = run(async |world| {
@@ -103,7 +103,7 @@ fn no_failback_to_crashed_preferred_leader() {
     assert_eq!(history.tenures[1].span.end, NEVER);
 }
 
-/// Or the maintenance of the preferred site would be undone at once.
+/// Otherwise the maintenance of the preferred site would be undone at once.
 #[test]
 fn failback_does_not_undo_switchover() {
     run(async |world| {

@@ -17,7 +17,7 @@ pub async fn install_deployment(world: &Arc<World>, replicas: usize, strategy: S
     deployment
 }
 
-/// Asserts the revision of each lease, and that all oracles are content.
+/// Asserts the revision of each lease, and that all oracles pass.
 fn assert_led_by(revisions: &[usize], script: impl AsyncFnOnce(&Arc<World>)) {
     let history = run(script);
     let verdict = Verdict::of(&history);

@@ -7,7 +7,7 @@ use super::*;
 
 const ONE_SECOND_AWAY: LinkFault = LinkFault::Slow(Duration::from_millis(500));
 
-/// Returns how long it took until there had been so many leases.
+/// Returns how long it took until there had been `count` leases.
 async fn wait_for_leases(world: &World, count: usize) -> Duration {
     let begun = time::now();
     while holders(world).len() < count {

@@ -59,12 +59,13 @@ impl Agent {
         self.code("/leaderz") == 200
     }
 
-    /// The term that it leads.
+    /// The candidate's term, if it leads.
     pub fn term(&self) -> Option<u64> {
         self.status()["term"].as_u64()
     }
 
-    /// Checks that its term goes on. After a stall of the machine it is in jeopardy for a moment, and `/leaderz` says no.
+    /// Checks that the candidate still leads in `term`. After a stall of the machine it is in jeopardy for a moment,
+    /// and `/leaderz` says no.
     pub fn assert_still_leads(&self, term: Option<u64>) {
         eventually("it still leads", || {
             let leads = self.leads();
@@ -97,7 +98,7 @@ impl Agent {
         line.rsplit(' ').next().unwrap().parse().unwrap()
     }
 
-    /// Runs `quorate resign` for it, which must succeed, and returns what that prints.
+    /// Runs `quorate resign` against this candidate, asserts success, and returns the output.
     pub fn resign(&self, more: &[&str]) -> String {
         let address = format!("--address={}", self.address);
         stdout_of(Command::new(crate::program()).env_clear().args(["resign", &address]).args(more))
@@ -112,14 +113,15 @@ impl Agent {
         self.child.signal(signal);
     }
 
-    /// Its log, once it has finished its present step. So a state that it has shown has its line here.
+    /// The candidate's log, after its current step has finished. It includes the lines for every state seen so far.
     ///
-    /// Use [`Self::wait_for_log`] for an event that it has yet to notice, such as a voter's response or the end of a command.
+    /// Use [`Self::wait_for_log`] for an event that it has yet to notice, such as a voter's response or the end of a
+    /// command.
     pub fn log(&self) -> String {
         self.log.current()
     }
 
-    /// Waits for a message that begins like this, and returns all such lines.
+    /// Waits for a message that starts with `message`, and returns all such lines.
     #[track_caller]
     pub fn wait_for_log(&self, message: &str) -> Vec<Value> {
         let found = || log_lines(&self.log(), message);
@@ -127,7 +129,8 @@ impl Agent {
         found()
     }
 
-    /// Kills it at once and reaps it. Under `unshare --kill-child`, also waits for the candidate, which dies later.
+    /// Kills the process at once and reaps it. Under `unshare --kill-child`, also waits for the candidate, which dies
+    /// later.
     pub fn crash(mut self) {
         let line = std::fs::read_to_string(format!("/proc/{}/cmdline", self.pid())).unwrap_or_default();
         let kills_child = line.split('\0').any(|argument| argument == "--kill-child");
@@ -137,7 +140,7 @@ impl Agent {
         dying.into_iter().for_each(threads::wait_until_dead);
     }
 
-    /// Waits for its end, and returns the exit code and its log.
+    /// Waits for the process to exit, and returns its exit code and log.
     pub fn wait_for_exit(mut self) -> (Option<i32>, String) {
         let begun = boot_time();
         let status = loop {

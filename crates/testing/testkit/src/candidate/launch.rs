@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::{Agent, eventually};
 
-/// More than a voter takes on a busy machine, as far as the ttl has room for it next to the other durations.
+/// A voter timeout that suffices on a busy machine, limited to what fits into the TTL.
 pub fn voter_timeout(ttl: Duration) -> Duration {
     (ttl / 5).min(Duration::from_secs(1)).max(ttl / 20)
 }
@@ -71,7 +71,8 @@ impl Launch {
         self
     }
 
-    /// Runs it by another program, for instance as PID 1 of a namespace. The command line follows the given arguments.
+    /// Runs the candidate under another program, for instance as PID 1 of a namespace. The command line follows the
+    /// given arguments.
     pub fn wrapped_in(mut self, program: &str, arguments: &[&str]) -> Self {
         let mut command = Command::new(program);
         command.args(arguments).arg(self.command.get_program()).args(self.command.get_args());
@@ -102,7 +103,7 @@ impl Launch {
         self.replaced(argument, None)
     }
 
-    /// With one argument replaced.
+    /// Replaces the argument `before` with `after`.
     fn replace_argument(self, before: &str, after: &str) -> Self {
         self.replaced(before, Some(after))
     }
@@ -123,14 +124,14 @@ impl Launch {
         self
     }
 
-    /// Checks that it ends with this code before it does anything, and returns its error output.
+    /// Asserts that the process exits with `code` at startup, and returns its stderr.
     pub fn assert_refused(mut self, code: i32) -> String {
         let output = self.without_inherited_env().output().unwrap();
         assert_eq!(output.status.code(), Some(code));
         String::from_utf8(output.stderr).unwrap()
     }
 
-    /// Starts it without waiting until it listens.
+    /// Starts the process without waiting until it listens.
     pub fn spawn(mut self) -> Child {
         self.without_inherited_env().stderr(Stdio::null()).spawn().unwrap()
     }
@@ -140,7 +141,7 @@ impl Launch {
         Agent::listening(self.identity, child)
     }
 
-    /// Without the `QUORATE_*` variables of the shell that runs the tests.
+    /// Removes the `QUORATE_*` variables of the shell that runs the tests.
     fn without_inherited_env(&mut self) -> &mut Command {
         for (name, _) in std::env::vars_os() {
             let is_inherited = self.command.get_envs().all(|(given, _)| given != name);

@@ -34,7 +34,7 @@ struct Pipe {
 }
 
 impl LogReader {
-    /// Goes on after `bytes` and reads to the end, so that the process never waits for a full pipe.
+    /// Keeps reading `stderr`, so that the process never blocks on a full pipe. `bytes` is the part already read.
     pub(super) fn start(started: Pid, stderr: ChildStderr, bytes: Vec<u8>) -> Self {
         let descriptor = stderr.as_fd().try_clone_to_owned().unwrap();
         let pipe = Arc::new(Mutex::new(Pipe { stderr, bytes, is_closed: false }));
@@ -54,7 +54,7 @@ impl LogReader {
     /// The lines of all steps that the candidate has begun.
     pub(super) fn current(&self) -> String {
         let logger = *self.logger.get_or_init(|| find_logger(self.started).unwrap_or(self.started));
-        // The HTTP thread logs before it responds, and it is never idle while onlookers poll it.
+        // The HTTP thread logs before it responds, and it is never idle while a `LeaderSampler` polls it.
         let threads = threads::of(logger).into_iter().filter(|thread| thread.name != "quorate-http");
         let (writers, others) = threads.partition(is_writer);
         threads::wait_until_idle(others);
@@ -70,7 +70,7 @@ impl LogReader {
         self.written()
     }
 
-    /// What has arrived so far.
+    /// The log as read so far, without waiting.
     pub(super) fn written(&self) -> String {
         let mut pipe = self.pipe.lock().unwrap();
         pipe.drain();

@@ -30,14 +30,14 @@ impl Voters {
         Self { servers: (0..count).map(|_| Version::Redis70.start()).collect() }
     }
 
-    /// Servers whose memory is older than any ttl, so that the first candidate need not wait.
+    /// Starts servers that can vote at once, so that the first candidate need not wait for a TTL.
     pub fn warmed_up(count: usize, ttl: Duration) -> Self {
         let voters = Self::new(count);
         voters.warm_up(ttl);
         voters
     }
 
-    /// Makes the memories of new servers count as old ones. It leaves the other servers alone.
+    /// Ages the memory hash of each new server, so that it can vote at once. Leaves the other servers unchanged.
     pub fn warm_up(&self, ttl: Duration) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let names = &VOTER_NAMES[..self.servers.len()];
@@ -71,7 +71,7 @@ impl Voters {
     }
 }
 
-/// A field of a server's memory.
+/// Reads a field of the server's memory hash.
 pub fn memory_field(server: &LocalServer, name: &str) -> String {
     server.command(&["HGET", MEMORY_KEY, name]).unwrap()
 }

@@ -26,7 +26,7 @@ pub fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     }
 }
 
-/// Runs a check again and again for so long. Without a pause it would take a whole processor.
+/// Repeats `check` for `duration`, with pauses to save CPU time.
 pub fn throughout(duration: Duration, mut check: impl FnMut()) {
     let begun = boot_time();
     while since(begun) < duration {
