@@ -69,12 +69,12 @@ without formerVoters; and with 69 if it gave up while no quorum of voters respon
 /// The [`Operator`] that prints progress and asks for confirmation at the terminal.
 struct Terminal {
     /// The configuration names an election, whose holders are always checked.
-    names_election: bool,
+    has_named_election: bool,
 }
 
 impl Operator for Terminal {
     fn notify(&mut self, event: ChangeEvent<'_>) -> io::Result<()> {
-        output::print_line(&text::event(event, self.names_election))
+        output::print_line(&text::event(event, self.has_named_election))
     }
 
     fn confirm(&mut self) -> io::Result<bool> {
@@ -102,7 +102,7 @@ async fn change(config: &Config, arguments: &ChangeVotersArguments) -> Result<Ex
     };
     let summary = change.summary();
     output::print_line(&text::heading(&summary, &config.key_prefix))?;
-    let mut terminal = Terminal { names_election: config.named_election().is_some() };
+    let mut terminal = Terminal { has_named_election: config.named_election().is_some() };
     let outcome = change.run(mode, *timeout, &mut terminal).await?;
     output::print_line(&text::conclusion(&summary, outcome))?;
     Ok(Exit::Success)

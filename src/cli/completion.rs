@@ -31,7 +31,7 @@ For zsh, add ~/.zfunc to fpath before compinit runs.";
 
 pub(super) fn execute(arguments: &CompletionArguments, command: clap::Command) -> anyhow::Result<Exit> {
     let mut script = Vec::new();
-    let mut command = command.mut_subcommands(|subcommand| subcommand.mut_args(with_values));
+    let mut command = command.mut_subcommands(|subcommand| subcommand.mut_args(with_completion_values));
     clap_complete::generate(arguments.shell, &mut command, "quorate", &mut script);
     output::print(&String::from_utf8(script)?)?;
     Ok(Exit::Success)
@@ -39,7 +39,7 @@ pub(super) fn execute(arguments: &CompletionArguments, command: clap::Command) -
 
 /// Lets shells complete the values of a configuration key. The parser itself accepts any text, because the
 /// configuration's error message for a wrong value is better.
-fn with_values(argument: clap::Arg) -> clap::Arg {
+fn with_completion_values(argument: clap::Arg) -> clap::Arg {
     let words = keys::find(argument.get_id().as_str()).and_then(keys::Key::possible_values);
     match words {
         Some(words) => argument.value_parser(PossibleValuesParser::new(words)),

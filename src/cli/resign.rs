@@ -23,7 +23,7 @@ use super::{Exit, block_on, output};
 #[command(after_help = EXAMPLES)]
 pub(super) struct ResignArguments {
     /// How long the candidate does not campaign afterwards, from 1s to 1h. 0 ends the wait of an earlier resign, and stops no work
-    #[arg(long = "for", allow_hyphen_values = true, value_name = "DURATION", default_value = "30s", value_parser = stand_back)]
+    #[arg(long = "for", allow_hyphen_values = true, value_name = "DURATION", default_value = "30s", value_parser = parse_cooldown)]
     stand_back: Duration,
     /// The candidate's election; a candidate of another one is left alone [default: that of the
     /// configuration, if there is one]. Of several elections, the ones to hand over; repeat it for each [default: all]
@@ -94,7 +94,7 @@ const WAITING_MESSAGE: &str = "no answer yet: waiting until the work has stopped
 /// The range of `--for` that candidates accept.
 const COOLDOWN_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
 
-fn stand_back(text: &str) -> Result<Duration, String> {
+fn parse_cooldown(text: &str) -> Result<Duration, String> {
     let (shortest, longest) = COOLDOWN_RANGE;
     let requested = duration::parse(text)
         .filter(|requested| requested.is_zero() || (shortest..=longest).contains(requested));
@@ -139,7 +139,7 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
     let host = (!is_chosen && !stand_back.is_zero()).then(|| target.host());
     let report = match block_on(resign(target, *stand_back, |event| print_event(event, *format)))? {
         Ok(report) => report,
-        Err(error @ (ResignError::AgentMismatch { .. } | ResignError::UnknownElection { .. }))
+        Err(error @ (ResignError::CandidateMismatch { .. } | ResignError::UnknownElection { .. }))
             if stand_back.is_zero() =>
         {
             let hint = "If the client of an agent has left its election, end the wait with --all or --address, without a name";

@@ -47,7 +47,7 @@ impl SettingsSource for Source<'_> {
         let mut arguments = self.arguments.clone();
         match earlier {
             Some(earlier) => arguments.reuse(earlier),
-            None if arguments.names_voters() => {}
+            None if arguments.has_voter_flags() => {}
             None => {
                 return Err("it has no injection whose settings could be reused: give --release or --voter, or choose \
                             other workloads with --only"
@@ -69,7 +69,7 @@ impl SettingsSource for Source<'_> {
 }
 
 impl InjectArguments {
-    fn names_voters(&self) -> bool {
+    fn has_voter_flags(&self) -> bool {
         self.release.is_some() || !self.voter.is_empty()
     }
 

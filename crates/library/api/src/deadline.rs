@@ -18,7 +18,7 @@ const MIN_SLEEP: Duration = Duration::from_millis(1);
 /// which must have I/O enabled. A timer of the caller's runtime is the fallback if `runtime` is blocked or
 /// has shut down.
 pub(super) async fn wait_until(until: Moment, runtime: &Handle) {
-    let mut alarm = {
+    let mut timer = {
         let _inside = runtime.enter();
         DeadlineTimer::new().ok()
     };
@@ -28,8 +28,8 @@ pub(super) async fn wait_until(until: Moment, runtime: &Handle) {
             return;
         }
         let timer_fired = async {
-            let Some(alarm) = &mut alarm else { return pending().await };
-            if alarm.wait(until, now).await.is_err() {
+            let Some(timer) = &mut timer else { return pending().await };
+            if timer.wait(until, now).await.is_err() {
                 pending::<()>().await;
             }
         };

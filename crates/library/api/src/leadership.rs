@@ -232,7 +232,7 @@ impl SharedElection {
                 SlotState::Held { .. }
                 | SlotState::Vacant
                 | SlotState::Elected(_)
-                | SlotState::Gone { .. } => return None,
+                | SlotState::Dropped { .. } => return None,
             }
             // If no time is left, `work_deadline` ends the leadership, which wakes `changes`. Renewals only
             // add time, so waking at the old deadline is early enough. Anything that shortens the time also

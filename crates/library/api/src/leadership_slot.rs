@@ -27,7 +27,7 @@ pub(super) enum SlotState {
         ending: Option<EndReason>,
     },
     /// The program has dropped the last clone of the leadership.
-    Gone {
+    Dropped {
         /// When the leadership's work is certainly over. `None` if the work is known to have stopped.
         until: Option<Moment>,
     },
@@ -67,7 +67,7 @@ impl LeadershipSlot {
 
     /// Records that the last clone of the leadership is dropped.
     pub(super) fn mark_dropped(&self, until: Option<Moment>) {
-        self.state.send_replace(SlotState::Gone { until });
+        self.state.send_replace(SlotState::Dropped { until });
     }
 
     /// Records that the work of the term `ended` must stop. Only the first reason is kept.
@@ -88,10 +88,10 @@ impl LeadershipSlot {
             let state = *changes.borrow_and_update();
             match state {
                 SlotState::Held { .. } => {}
-                SlotState::Gone { until: Some(until) } => wait_until(until, &Handle::current()).await,
-                SlotState::Vacant | SlotState::Elected(_) | SlotState::Gone { until: None } => break,
+                SlotState::Dropped { until: Some(until) } => wait_until(until, &Handle::current()).await,
+                SlotState::Vacant | SlotState::Elected(_) | SlotState::Dropped { until: None } => break,
             }
-            if matches!(state, SlotState::Gone { .. }) {
+            if matches!(state, SlotState::Dropped { .. }) {
                 break;
             }
             // Cannot fail: `self` has the sender.
@@ -116,7 +116,7 @@ impl Work for LeadershipSlot {
                 *ending = Some(reason);
                 true
             }
-            SlotState::Held { .. } | SlotState::Vacant | SlotState::Gone { .. } => false,
+            SlotState::Held { .. } | SlotState::Vacant | SlotState::Dropped { .. } => false,
         });
         Box::pin(self.clone().stopped())
     }

@@ -153,9 +153,9 @@ impl AuthSection<'_> {
     }
 
     pub(super) fn tls(&self, problems: &mut Problems) -> Option<TlsSettings> {
-        let ca_file = self.checked("tls.caFile", files::read_certificates, problems);
-        let cert_file = self.checked("tls.certFile", files::read_certificates, problems);
-        let key_file = self.checked("tls.keyFile", files::read_private_key, problems);
+        let ca_file = self.readable_path("tls.caFile", files::read_certificates, problems);
+        let cert_file = self.readable_path("tls.certFile", files::read_certificates, problems);
+        let key_file = self.readable_path("tls.keyFile", files::read_private_key, problems);
         let identity = match (cert_file.ok()?, key_file.ok()?) {
             (None, None) => None,
             (Some(cert_file), Some(key_file)) => Some(TlsIdentity { cert_file, key_file }),
@@ -194,7 +194,7 @@ impl AuthSection<'_> {
     }
 
     /// The path, if the key is given and `read` accepts its file.
-    fn checked<T>(
+    fn readable_path<T>(
         &self,
         key: &str,
         read: fn(&Path) -> Result<T, FileError>,

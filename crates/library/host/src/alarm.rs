@@ -125,18 +125,18 @@ mod tests {
 
     #[tokio::test]
     async fn timer_does_not_fire_before_deadline() {
-        let mut alarm = DeadlineTimer::new().unwrap();
+        let mut timer = DeadlineTimer::new().unwrap();
         let start = clock::now().at;
         let instant = start.plus(Duration::from_micros(300));
-        alarm.wait(instant, start).await.unwrap();
+        timer.wait(instant, start).await.unwrap();
         assert!(clock::now().at.boot_ns() >= instant.boot_ns());
     }
 
     #[tokio::test]
     async fn past_deadline_still_sleeps_minimum_wait() {
-        let mut alarm = DeadlineTimer::new().unwrap();
+        let mut timer = DeadlineTimer::new().unwrap();
         let start = clock::now().at;
-        alarm.wait(Moment::default(), start).await.unwrap();
+        timer.wait(Moment::default(), start).await.unwrap();
         assert!(clock::now().at.leader_elapsed(start) >= MIN_WAIT);
     }
 
@@ -157,11 +157,11 @@ mod tests {
     async fn assert_three_timers_fire() {
         let start = clock::now().at;
         let wait = |ms: u64| async move {
-            let mut alarm = DeadlineTimer::new().unwrap();
+            let mut timer = DeadlineTimer::new().unwrap();
             // A timer that was armed for another instant before does not fire then.
-            let earlier = alarm.wait(start.plus(Duration::from_millis(3)), start);
+            let earlier = timer.wait(start.plus(Duration::from_millis(3)), start);
             let _ = tokio::time::timeout(Duration::ZERO, earlier).await;
-            alarm.wait(start.plus(Duration::from_millis(ms)), start).await.unwrap();
+            timer.wait(start.plus(Duration::from_millis(ms)), start).await.unwrap();
             assert!(clock::now().at.leader_elapsed(start) >= Duration::from_millis(ms));
             ms
         };

@@ -22,7 +22,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 pub const FILE_LIMIT_BYTES: u64 = 1024 * 1024;
 
 /// Marks a key in PEM that needs a passphrase.
-const ENCRYPTED: &[u8] = b"ENCRYPTED";
+const ENCRYPTED_KEY_MARKER: &[u8] = b"ENCRYPTED";
 
 /// Why a file cannot be used. Each message is worded to follow the file's name, as in "… is empty".
 #[derive(Debug, thiserror::Error)]
@@ -259,8 +259,8 @@ pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Fi
 /// If the file cannot be read, or has no private key or an encrypted one.
 pub fn read_private_key(path: &Path) -> Result<PrivateKeyDer<'static>, FileError> {
     let bytes = read_pem(path)?;
-    // `BEGIN ENCRYPTED PRIVATE KEY` of PKCS #8, and `Proc-Type: 4,ENCRYPTED` of older formats.
-    let is_encrypted = || bytes.windows(ENCRYPTED.len()).any(|word| word == ENCRYPTED);
+    // `BEGIN ENCRYPTED_KEY_MARKER PRIVATE KEY` of PKCS #8, and `Proc-Type: 4,ENCRYPTED_KEY_MARKER` of older formats.
+    let is_encrypted = || bytes.windows(ENCRYPTED_KEY_MARKER.len()).any(|word| word == ENCRYPTED_KEY_MARKER);
     PrivateKeyDer::from_pem_slice(&bytes)
         .map_err(|_| if is_encrypted() { FileError::EncryptedKey } else { FileError::NoPrivateKey })
 }

@@ -42,10 +42,10 @@ impl ColourMode {
         if is_coloured(std::io::stdout().is_terminal()) { Self::Colours } else { Self::Plain }
     }
 
-    /// Returns `text` in the style of `mark`, or unchanged if colours are off.
+    /// Returns `text` in the style of `style`, or unchanged if colours are off.
     #[must_use]
-    pub fn on(self, text: &str, mark: TextStyle) -> String {
-        let code = match (self, mark) {
+    pub fn on(self, text: &str, style: TextStyle) -> String {
+        let code = match (self, style) {
             (Self::Plain, _) | (_, TextStyle::None) => return text.to_owned(),
             (_, TextStyle::Bold) => "1",
             (_, TextStyle::Faint) => "2",
@@ -68,10 +68,10 @@ impl ColourMode {
             all.iter().map(|(_, cells)| cells[column].chars().count()).max().unwrap_or_default()
         };
         let widths: [usize; N] = std::array::from_fn(width);
-        let line = |(mark, cells): &(TextStyle, [String; N])| {
+        let line = |(style, cells): &(TextStyle, [String; N])| {
             let padded: Vec<String> =
                 cells.iter().zip(widths).map(|(cell, width)| format!("{cell:<width$}")).collect();
-            self.on(padded.join("  ").trim_end(), *mark) + "\n"
+            self.on(padded.join("  ").trim_end(), *style) + "\n"
         };
         all.iter().map(line).collect()
     }

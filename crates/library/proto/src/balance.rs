@@ -11,7 +11,7 @@ mod balancer;
 mod rule;
 
 pub use self::balancer::{Balancer, ObservedLeader};
-pub use self::rule::{BalanceAction, MemberId, Members, orders};
+pub use self::rule::{BalanceAction, MemberId, Members, balance_actions};
 
 #[cfg(test)]
 mod tests;

@@ -177,7 +177,7 @@ impl fmt::Display for WaitReason {
             Self::Backoff => f.write_str("backing off after a failed attempt"),
             Self::Cooldown => f.write_str("cooling down after resigning"),
             Self::Held { ballot, term } => write!(f, "held by ballot {ballot} with term {term}"),
-            Self::TooFewEligible(census) => write!(f, "too few eligible voters: {census}"),
+            Self::TooFewEligible(eligibility) => write!(f, "too few eligible voters: {eligibility}"),
             Self::Queued => f.write_str("others are ahead in the queue"),
             Self::Paused => f.write_str("paused, or deferring to others without a limit"),
             Self::Deferring { by } => write!(f, "deferring to others for {by:?}"),

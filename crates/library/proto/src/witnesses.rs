@@ -42,7 +42,7 @@ pub struct Witnesses {
     count: usize,
     highest_epoch: u64,
     /// When a witness last reported `highest_epoch`.
-    named: Moment,
+    epoch_reported_at: Moment,
     planted: Mutation,
 }
 
@@ -50,7 +50,7 @@ impl Witnesses {
     /// Creates the state for a voter with `count` configured witnesses.
     #[must_use]
     pub fn new(count: usize, planted: Mutation) -> Self {
-        Self { count, highest_epoch: 0, named: Moment::default(), planted }
+        Self { count, highest_epoch: 0, epoch_reported_at: Moment::default(), planted }
     }
 
     /// The number of the voter's witnesses.
@@ -84,10 +84,10 @@ impl Witnesses {
     ) -> Option<&'a Primary<Id>> {
         let newest = &reports.iter().max_by_key(|response| response.primary.epoch)?.primary;
         let is_epoch_reset = count_agreeing(reports, newest) == self.count
-            || now.observer_elapsed(self.named) >= EPOCH_RETENTION
+            || now.observer_elapsed(self.epoch_reported_at) >= EPOCH_RETENTION
             || self.planted.has(Bug::ForgetsWitnessEpoch);
         if is_epoch_reset || newest.epoch >= self.highest_epoch {
-            (self.highest_epoch, self.named) = (newest.epoch, now);
+            (self.highest_epoch, self.epoch_reported_at) = (newest.epoch, now);
         }
         let named = reports.iter().map(|response| &response.primary);
         named

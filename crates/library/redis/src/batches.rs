@@ -105,7 +105,7 @@ impl VoterConnection {
                 }
                 state.released.push(ballot);
             }
-            let may_send = state.has_room();
+            let may_send = state.may_send_command();
             let is_only_one = state.in_flight == 0;
             if may_send {
                 state.begin_sending();
@@ -176,7 +176,7 @@ async fn submit<T>(request: impl Future<Output = T>, unsent: SendOrderGuard) -> 
 fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
     // Send nothing outside a tokio runtime, where no caller can be waiting for a response.
     let Ok(runtime) = Handle::try_current() else { return };
-    if !state.has_room() {
+    if !state.may_send_command() {
         return;
     }
     let batch = state.next();

@@ -98,19 +98,25 @@ pub(super) struct Connector {
     pub(super) kind: ServerKind,
     /// Whether the voter is known to be a cluster. The connectors of all key prefixes share this flag.
     pub(super) is_cluster: Arc<AtomicBool>,
-    pub(super) route: Dialer,
+    pub(super) dialer: Dialer,
     pub(super) authenticator: Authenticator,
 }
 
 impl Connector {
     pub(super) fn new(settings: VoterSettings, kind: ServerKind, is_cluster: Arc<AtomicBool>) -> Self {
-        Self { settings, kind, is_cluster, route: Dialer::default(), authenticator: Authenticator::default() }
+        Self {
+            settings,
+            kind,
+            is_cluster,
+            dialer: Dialer::default(),
+            authenticator: Authenticator::default(),
+        }
     }
 
     /// When the server, or one of its Sentinels or cluster nodes, last responded to a step of connecting.
     pub(super) fn last_step(&self) -> Moment {
         let of_members = self.kind.members().into_iter().flat_map(|members| members.last_steps());
-        of_members.fold(self.route.last_step(), Moment::latest)
+        of_members.fold(self.dialer.last_step(), Moment::latest)
     }
 
     /// Opens a connection that is ready for requests. If the voter has Sentinels or cluster nodes, first asks
@@ -133,25 +139,25 @@ impl Connector {
                 self.is_cluster.store(false, Ordering::Relaxed);
             }
         })?;
-        self.route.record_step();
+        self.dialer.record_step();
         let primary = named.witness_report.primary.clone();
         let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
         let run_id = Arc::new(Mutex::new(named.run_id.clone()));
-        let naming =
+        let primary_info =
             PrimaryInfo { primary: Some(primary), epoch, run_id, key_prefix: members.key_prefix.clone() };
         // A node may list an outdated address for itself, so first try the address at which it responded.
         // `open` checks the node's ID.
         if let Some(address) = named.queried_address.as_ref().filter(|address| **address != named.address)
-            && let Ok(connection) = self.open(address, naming.clone(), command_timeout, on_push).await
+            && let Ok(connection) = self.open(address, primary_info.clone(), command_timeout, on_push).await
         {
             return Ok(connection);
         }
         let opened = match (
-            self.open(&named.address, naming.clone(), command_timeout, on_push).await,
+            self.open(&named.address, primary_info.clone(), command_timeout, on_push).await,
             &named.ip_address,
         ) {
             (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
-                self.open(address, naming, command_timeout, on_push).await
+                self.open(address, primary_info, command_timeout, on_push).await
             }
             (opened, _) => opened,
         };
@@ -161,22 +167,24 @@ impl Connector {
     async fn open(
         &self,
         address: &Address,
-        naming: PrimaryInfo,
+        primary_info: PrimaryInfo,
         command_timeout: Duration,
         on_push: &PushHandler,
     ) -> Result<Arc<VoterConnection>, VoterError> {
-        let (mut connection, password) =
-            self.authenticator.log_in(&self.settings, &self.route, address, command_timeout, on_push).await?;
-        self.route.record_step();
+        let (mut connection, password) = self
+            .authenticator
+            .log_in(&self.settings, &self.dialer, address, command_timeout, on_push)
+            .await?;
+        self.dialer.record_step();
         let mode = connection.hello().await?;
-        self.route.record_step();
+        self.dialer.record_step();
         if mode != self.kind.mode() {
             if matches!(self.kind, ServerKind::Standalone) && mode == "cluster" {
                 self.is_cluster.store(true, Ordering::Relaxed);
             }
             return Err(self.wrong_mode_error(&mode));
         }
-        if let Some(primary) = &naming.primary
+        if let Some(primary) = &primary_info.primary
             && mode == "cluster"
             && own_id(&connection.cluster_nodes().await?) != Some(&primary.server)
         {
@@ -189,8 +197,8 @@ impl Connector {
         }
         if matches!(self.kind, ServerKind::Standalone | ServerKind::DiscoveredPrimary(_)) {
             connection.select(&self.settings.endpoint).await?;
-            self.route.record_step();
-            connection.prepare_for_voting(naming).await?;
+            self.dialer.record_step();
+            connection.prepare_for_voting(primary_info).await?;
         }
         let connection = Arc::new(connection);
         self.authenticator.keep_logged_in(&self.settings, &connection, password, command_timeout);
@@ -224,10 +232,12 @@ impl Connector {
         timeout: Duration,
     ) -> Result<(), VoterError> {
         let members = self.kind.members().filter(|members| members.group.has_witnesses());
-        let (Some(members), Some(primary)) = (members, &connection.naming.primary) else { return Ok(()) };
+        let (Some(members), Some(primary)) = (members, &connection.primary_info.primary) else {
+            return Ok(());
+        };
         let named = members.find(timeout).await?;
         if named.witness_report.primary == *primary {
-            lock(&connection.naming.run_id).clone_from(&named.run_id);
+            lock(&connection.primary_info.run_id).clone_from(&named.run_id);
             return Ok(());
         }
         connection.set_broken();

@@ -146,14 +146,14 @@ impl PrimaryLocator {
     /// Returns when the host names of all configured Sentinels or nodes are resolved.
     pub(super) async fn pre_resolve(&self) {
         join_all(
-            self.configured.iter().map(|member| member.root.connector.route.pre_resolve(member.address())),
+            self.configured.iter().map(|member| member.root.connector.dialer.pre_resolve(member.address())),
         )
         .await;
     }
 
     /// When each configured Sentinel or node last responded to a step of connecting.
     pub(super) fn last_steps(&self) -> impl Iterator<Item = quorate_proto::Moment> {
-        self.configured.iter().map(|member| member.root.connector.route.last_step())
+        self.configured.iter().map(|member| member.root.connector.dialer.last_step())
     }
 
     /// Asks the Sentinels or nodes for the current primary.

@@ -135,7 +135,7 @@ impl Inspector<'_> {
                     backlog_ttl,
                     subscription_error: subscribe_error,
                     listeners,
-                    server_certificate: self.voter.shared().connector.route.certificate(),
+                    server_certificate: self.voter.shared().connector.dialer.certificate(),
                     client_certificate: CertificateValidity::of_client(self.voter.address().tls()).await,
                 })
             })
@@ -212,7 +212,7 @@ async fn probe_permissions(
     lacking: &mut Vec<String>,
 ) -> Result<Vec<(String, VoterError)>, VoterError> {
     let keys = [scope.memory_key(), scope.record_key(), scope.lease_key()];
-    let all_keys = format!("~{}*", connection.naming.key(scope.prefix()));
+    let all_keys = format!("~{}*", connection.primary_info.key(scope.prefix()));
     let refused = match connection.run_admin(&PROBE, &keys, &[scope.notification_channel()]).await {
         Ok(refused) => refused,
         Err(failure) if failure.kind == VoterErrorKind::NoPerm && failure.advice().0.contains("key") => {

@@ -40,7 +40,7 @@ impl Authenticator {
     pub(super) async fn log_in(
         &self,
         settings: &VoterSettings,
-        route: &Dialer,
+        dialer: &Dialer,
         address: &Address,
         command_timeout: Duration,
         on_push: &PushHandler,
@@ -53,7 +53,7 @@ impl Authenticator {
         let mut passwords = current.into_iter().chain(previous);
         let mut password = passwords.next();
         loop {
-            let stream = transport::dial(address, route).await?;
+            let stream = transport::dial(address, dialer).await?;
             let login = Login {
                 username: credentials.username.as_deref(),
                 password: password.as_ref(),

@@ -52,7 +52,7 @@ impl ReleaseRetryQueue {
         if self.task.strong_count() == 0 {
             let running = Arc::new(());
             self.task = Arc::downgrade(&running);
-            task::spawn(repeat(voter.clone(), running));
+            task::spawn(retry_releases(voter.clone(), running));
         }
     }
 
@@ -111,7 +111,7 @@ impl PendingRelease {
     }
 }
 
-async fn repeat(voter: Voter, _running: Arc<()>) {
+async fn retry_releases(voter: Voter, _running: Arc<()>) {
     let mut responds = false;
     loop {
         if !responds {

@@ -46,7 +46,7 @@ pub struct Ticket {
     /// The ticket's ID: 16 hexadecimal digits that identify the process, and 8 that identify the ticket within
     /// the process.
     text: String,
-    calls: Arc<TurnNotifiers>,
+    notifiers: Arc<TurnNotifiers>,
 }
 
 /// The notifications that a ticket has reached the first or the second place of its queue.
@@ -63,9 +63,9 @@ pub(super) struct Tickets(Mutex<HashMap<String, Arc<TurnNotifiers>>>);
 impl Ticket {
     pub(super) fn new(voter: &Voter, scope: &Scope, process: u64, number: u32) -> Self {
         let text = format!("{process:016x}{number:08x}");
-        let calls = Arc::default();
-        lock(&voter.root.tickets.0).insert(text.clone(), Arc::clone(&calls));
-        Self { voter: voter.clone(), scope: scope.clone(), text, calls }
+        let notifiers = Arc::default();
+        lock(&voter.root.tickets.0).insert(text.clone(), Arc::clone(&notifiers));
+        Self { voter: voter.clone(), scope: scope.clone(), text, notifiers }
     }
 
     /// Runs a queue operation, and returns the ticket's position. Returns `None` if a [`QueueOperation::Peek`]
@@ -102,13 +102,13 @@ impl Ticket {
 
     /// Waits until the voter announces that this ticket is first in the queue. Cancel-safe.
     pub async fn became_first(&self) {
-        self.calls.first.notified().await;
+        self.notifiers.first.notified().await;
     }
 
     /// Waits until the voter announces that this ticket is second in the queue. No announcement is made when a
     /// waiter that runs Quorate 0.1.0 leaves.
     pub async fn became_second(&self) {
-        self.calls.second.notified().await;
+        self.notifiers.second.notified().await;
     }
 }
 
@@ -120,11 +120,11 @@ impl Drop for Ticket {
 
 impl Tickets {
     /// Wakes the ticket that a published message names. Ignores all other messages.
-    pub(super) fn call(&self, message: &str) {
+    pub(super) fn notify_turn(&self, message: &str) {
         let second = message.strip_suffix(" second");
-        if let Some(calls) = lock(&self.0).get(second.unwrap_or(message)) {
-            let call = if second.is_some() { &calls.second } else { &calls.first };
-            call.notify_one();
+        if let Some(notifiers) = lock(&self.0).get(second.unwrap_or(message)) {
+            let notifier = if second.is_some() { &notifiers.second } else { &notifiers.first };
+            notifier.notify_one();
         }
     }
 }

@@ -70,11 +70,11 @@ pub(super) struct VoterConnection {
     command_timeout: Duration,
     /// The ID of the voter's data when the script that marks the server as used was last loaded. A flag would
     /// not suffice: behind a proxy, the server may be replaced while the connection stays open.
-    marked: tokio::sync::Mutex<Option<Instance>>,
+    marker_loaded_for: tokio::sync::Mutex<Option<Instance>>,
     /// The subscribed channels on which lock queues notify this process, one per key prefix.
     turn_channels: tokio::sync::Mutex<Vec<String>>,
     pub(super) batches: Batches,
-    pub(super) naming: PrimaryInfo,
+    pub(super) primary_info: PrimaryInfo,
     /// Whether the server is known to be sharded.
     is_sharded: AtomicBool,
 }
@@ -119,10 +119,10 @@ impl VoterConnection {
             liveness: Arc::default(),
             has_subscribed: AtomicBool::new(false),
             command_timeout,
-            marked: tokio::sync::Mutex::default(),
+            marker_loaded_for: tokio::sync::Mutex::default(),
             turn_channels: tokio::sync::Mutex::default(),
             batches: Batches::default(),
-            naming: PrimaryInfo::default(),
+            primary_info: PrimaryInfo::default(),
             is_sharded: AtomicBool::new(false),
         })
     }
@@ -157,13 +157,13 @@ impl VoterConnection {
     }
 
     /// Prepares the connection for voting: loads the election script, and rejects unsuitable servers.
-    pub(super) async fn prepare_for_voting(&mut self, naming: PrimaryInfo) -> Result<(), VoterError> {
+    pub(super) async fn prepare_for_voting(&mut self, primary_info: PrimaryInfo) -> Result<(), VoterError> {
         // Reject a replica here. With `trustServers` the scripts may lack `INFO`, and then cannot recognize a
         // writable replica.
         if self.is_replica && self.trust != TrustServers::None {
             return Err(VoterError::new(VoterErrorKind::Replica));
         }
-        self.naming = naming;
+        self.primary_info = primary_info;
         // Pipeline the three commands, so that connecting takes no extra round trip.
         let (loaded, memory, server) =
             future::join3(self.load(&OPERATIONS), self.info(&["memory"]), self.info(&["server"])).await;
@@ -194,7 +194,11 @@ impl VoterConnection {
             command.arg(&*self.key(scope.keys.record(), layout)).arg(&*self.key(scope.keys.lease(), layout));
         }
         let lists = first.keys.lists.text();
-        command.arg(list.text(lists)).arg(&*first.voter).arg(&*self.naming.argument(self.trust)).arg(lists);
+        command
+            .arg(list.text(lists))
+            .arg(&*first.voter)
+            .arg(&*self.primary_info.argument(self.trust))
+            .arg(lists);
         let mut arguments = wire::Arguments::new(|text: &str| {
             command.arg(text);
         });
@@ -323,7 +327,7 @@ impl VoterConnection {
     fn refused(&self, code: &str, details: Option<&str>) -> VoterError {
         let details = details.unwrap_or_default();
         let mut error = products::classify_script_error(code, details);
-        if let Some(prefix) = &self.naming.key_prefix
+        if let Some(prefix) = &self.primary_info.key_prefix
             && code == "NOPERM"
             && details.contains(" key")
         {

@@ -145,7 +145,7 @@ impl<'a> Call<'a> {
         let response = match outcome {
             Ok(response) => response,
             Err(TimedOut::Voter) => {
-                Err(shared.connector.route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
+                Err(shared.connector.dialer.refine_error(VoterError::new(VoterErrorKind::Timeout)))
             }
             Err(TimedOut::InQueue) => return Reply::unsent(),
         };

@@ -274,12 +274,13 @@ impl ConnectedVoter {
                 _ = opened.changed() => None,
                 () = shared.wait_until_abandoned() => None,
             };
-            let outcome = outcome.map(|outcome| outcome.inspect(|_| shared.connector.route.record_success()));
+            let outcome =
+                outcome.map(|outcome| outcome.inspect(|_| shared.connector.dialer.record_success()));
             let outcome = outcome.unwrap_or_else(|| Err(VoterError::new(VoterErrorKind::Timeout)));
             shared
                 .end_attempt(
                     lane,
-                    outcome.map_err(|error| shared.connector.route.refine_error(error)),
+                    outcome.map_err(|error| shared.connector.dialer.refine_error(error)),
                     outcome_sender,
                 )
                 .await;
@@ -358,7 +359,7 @@ impl ConnectedVoter {
         Arc::new(move |channel, message| {
             let Some(shared) = shared.upgrade() else { return };
             let message = std::str::from_utf8(message).unwrap_or_default();
-            shared.tickets.call(message);
+            shared.tickets.notify_turn(message);
             let channel = std::str::from_utf8(channel).unwrap_or_default();
             shared.subscriptions.notify(channel, message);
         })

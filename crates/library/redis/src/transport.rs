@@ -175,28 +175,28 @@ impl Dialer {
 }
 
 /// Opens a stream to a voter.
-pub(super) async fn dial(address: &Address, route: &Dialer) -> Result<Stream, VoterError> {
-    route.is_connected.store(false, Ordering::Relaxed);
-    route.is_tls.store(address.tls().is_some(), Ordering::Relaxed);
+pub(super) async fn dial(address: &Address, dialer: &Dialer) -> Result<Stream, VoterError> {
+    dialer.is_connected.store(false, Ordering::Relaxed);
+    dialer.is_tls.store(address.tls().is_some(), Ordering::Relaxed);
     let stream: Box<dyn net::Stream> = match address {
         Address::Unix { path } => {
             Box::new(UnixStream::connect(path).await.map_err(|error| VoterError::from_io_error(&error))?)
         }
         Address::Group(_) => return Err(VoterError::new(VoterErrorKind::Cluster)),
-        Address::Tcp { host, port } => route.connect(host, *port).await?,
+        Address::Tcp { host, port } => dialer.connect(host, *port).await?,
         Address::Tls { host, port, tls } => {
             let config = tls::client_config(tls).await?;
             let name = tls::server_name(tls, host)?;
-            let socket = route.connect(host, *port).await?;
+            let socket = dialer.connect(host, *port).await?;
             let session = tokio_rustls::TlsConnector::from(config).connect(name, socket).await;
-            route.is_connected.store(session.is_err(), Ordering::Relaxed);
+            dialer.is_connected.store(session.is_err(), Ordering::Relaxed);
             let session = session.map_err(|error| tls::handshake_error(&error))?;
             let validity = session.get_ref().1.peer_certificates().and_then(CertificateValidity::of_chain);
-            *crate::lock(&route.certificate) = validity;
+            *crate::lock(&dialer.certificate) = validity;
             Box::new(session)
         }
     };
-    route.record_step();
+    dialer.record_step();
     Ok(ReadLimited { stream, budget: MAX_RESPONSE_BYTES })
 }
 
@@ -267,21 +267,21 @@ mod tests {
             let _ = responded.await;
             Ok(vec![address])
         });
-        let route = Dialer::default();
-        *route.resolver.running.lock().await =
+        let dialer = Dialer::default();
+        *dialer.resolver.running.lock().await =
             Some(Lookup { name: ("redis.example".to_owned(), 6379), task, found: None });
         let url = Address::Tcp { host: "redis.example".to_owned(), port: 6379 };
-        let short_wait = tokio::time::timeout(Duration::from_millis(5), route.pre_resolve(&url)).await;
+        let short_wait = tokio::time::timeout(Duration::from_millis(5), dialer.pre_resolve(&url)).await;
         assert!(short_wait.is_err());
-        let error = route.refine_error(VoterError::new(VoterErrorKind::Timeout));
+        let error = dialer.refine_error(VoterError::new(VoterErrorKind::Timeout));
         assert!(error.kind == VoterErrorKind::Dns && error.to_string().contains("name service"), "{error}");
         assert_eq!(response.send(()), Ok(()));
-        route.pre_resolve(&url).await;
+        dialer.pre_resolve(&url).await;
         assert_eq!(
-            route.refine_error(VoterError::new(VoterErrorKind::Timeout)).kind,
+            dialer.refine_error(VoterError::new(VoterErrorKind::Timeout)).kind,
             VoterErrorKind::Timeout,
             "the server is silent"
         );
-        assert_eq!(route.resolver.resolve("redis.example", 6379).await, Ok(vec![address]));
+        assert_eq!(dialer.resolver.resolve("redis.example", 6379).await, Ok(vec![address]));
     }
 }

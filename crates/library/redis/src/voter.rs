@@ -142,7 +142,7 @@ impl Voter {
         let looking_up = async {
             match shared.connector.kind.members() {
                 Some(members) => members.pre_resolve().await,
-                None => shared.connector.route.pre_resolve(self.address()).await,
+                None => shared.connector.dialer.pre_resolve(self.address()).await,
             }
         };
         if shared.connected().is_none() {
@@ -253,7 +253,7 @@ impl Voter {
                     break self
                         .shared()
                         .connector
-                        .route
+                        .dialer
                         .refine_error(VoterError::new(VoterErrorKind::Timeout));
                 }
             }
@@ -299,7 +299,7 @@ impl Voter {
         };
         let result = tokio::time::timeout(self.adapted_timeout(timeout), running).await;
         let result = result.unwrap_or_else(|_| {
-            Err(self.shared().connector.route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
+            Err(self.shared().connector.dialer.refine_error(VoterError::new(VoterErrorKind::Timeout)))
         });
         if let (Some((connection, sent)), Err(error)) = (&used, &result) {
             self.shared().record_error(connection, error, *sent, timeout);

@@ -260,7 +260,7 @@ fn memory(fields: &[&str]) -> Option<Memory> {
     };
     // Replace a damaged TTL by the maximum instead of rejecting the response. These TTLs are only advisory, and
     // a candidate caps them at twice its own TTL.
-    let hint = |ttl| ms(ttl).map_or(MAX_TTL, |ttl| ttl.min(MAX_TTL));
+    let capped_ttl = |ttl| ms(ttl).map_or(MAX_TTL, |ttl| ttl.min(MAX_TTL));
     let proven = |time| number(time).map(Duration::from_millis).unwrap_or_default();
     let waited = number(waited).map(Duration::from_millis)?;
     Some(Memory {
@@ -270,8 +270,8 @@ fn memory(fields: &[&str]) -> Option<Memory> {
         waited,
         age: waited.max(proven(age)),
         unused_for: proven(unused_for),
-        longest_ttl: hint(longest_ttl),
-        lost_ttl: hint(lost_ttl),
+        longest_ttl: capped_ttl(longest_ttl),
+        lost_ttl: capped_ttl(lost_ttl),
         removals: number(removals)?,
     })
 }

@@ -80,7 +80,7 @@ pub(crate) struct TaskInputs {
     pub(crate) lock_log: Option<LockLog>,
     pub(crate) queue_client: Option<Box<LockQueueClient>>,
     pub(crate) pauses: Box<dyn Pauses>,
-    pub(crate) admitted: AdmissionState,
+    pub(crate) admission_state: AdmissionState,
     pub(crate) shared_pollers: SharedPollers,
     pub(crate) verify_rounds: VerifyRounds,
 }
@@ -91,7 +91,7 @@ struct Driver<W> {
     core: Candidate,
     follow_ups: FollowUps,
     in_flight: InFlight,
-    admitted: AdmissionState,
+    admission_state: AdmissionState,
     poll_duty: PollDuty,
     last_event_at: Moment,
 
@@ -134,7 +134,7 @@ impl<W: Work> Driver<W> {
             lock_log,
             queue_client,
             pauses,
-            admitted,
+            admission_state,
             shared_pollers,
             verify_rounds,
         } = inputs;
@@ -144,7 +144,7 @@ impl<W: Work> Driver<W> {
             core,
             follow_ups: FollowUps::default(),
             in_flight: InFlight::new(voters, timing, pauses)?,
-            admitted,
+            admission_state,
             poll_duty: PollDuty::new(shared_pollers),
             last_event_at: clock::now().at,
             desired: DesiredState::INITIAL,

@@ -163,7 +163,7 @@ pub struct ElectionTask {
     lock_log: Option<LockLog>,
     queue_client: Option<Box<turns::LockQueueClient>>,
     pauses: Box<dyn Pauses>,
-    admitted: driver::AdmissionState,
+    admission_state: driver::AdmissionState,
     shared_pollers: driver::SharedPollers,
 }
 
@@ -205,7 +205,7 @@ impl ElectionTask {
             lock_log: None,
             queue_client: None,
             pauses: Box::new(pauses),
-            admitted: driver::AdmissionState::default(),
+            admission_state: driver::AdmissionState::default(),
             shared_pollers: driver::SharedPollers::default(),
         }
     }
@@ -239,7 +239,7 @@ impl ElectionTask {
     /// first.
     pub fn start_as_lock(&mut self, lock_log: LockLog, permit: admission::Permit) {
         self.lock_log = Some(lock_log);
-        self.admitted.start_with(permit);
+        self.admission_state.start_with(permit);
     }
 
     /// Campaigns, leads and campaigns again until the shutdown token is cancelled. A leader then stops the
@@ -295,7 +295,7 @@ impl ElectionTask {
             lock_log: self.lock_log,
             queue_client: self.queue_client,
             pauses: self.pauses,
-            admitted: self.admitted,
+            admission_state: self.admission_state,
             shared_pollers: self.shared_pollers,
             verify_rounds: verify::VerifyRounds::new(self.control.inbox()),
         };

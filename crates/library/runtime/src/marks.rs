@@ -20,7 +20,7 @@ const MAX_CONCURRENT: usize = 64;
 impl ScopedVoter {
     /// Stores this host's clock reading on the record of each held lease among `names`. Returns `false` at the
     /// first failed request, so an unresponsive voter costs only one `timeout`.
-    pub async fn mark_held(&self, names: &[String], timeout: Duration) -> bool {
+    pub async fn store_wait_time_for_held(&self, names: &[String], timeout: Duration) -> bool {
         let mark = |index: usize| {
             let voter = self.for_election(&names[index]);
             async move { voter.mark_if_held(timeout).await.ok_or(()) }

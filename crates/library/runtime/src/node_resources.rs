@@ -44,7 +44,7 @@ impl NodeResources {
         takes_turns: bool,
     ) -> (ReleaseListener, mpsc::Receiver<Box<Notification>>) {
         let (releases, notifications) = ReleaseListener::new(voters);
-        task.admitted = AdmissionState::new(self.admission.clone());
+        task.admission_state = AdmissionState::new(self.admission.clone());
         task.driver_handle.set_admission(&self.admission);
         task.shared_pollers = self.shared_pollers.clone();
         task.queue_client =

@@ -187,11 +187,11 @@ impl Rebalancer {
         let mut peers = self.members.clone();
         peers.retain(|member, _| *member == me || priorities.get(member).copied().unwrap_or(0) == priority);
         let seen: Vec<_> = entries.iter().map(|entry| observed_state(entry, me, now)).collect();
-        let orders = balancer.decide(Duration::from_nanos(now.boot_ns()), grace_period, me, &peers, &seen);
+        let actions = balancer.decide(Duration::from_nanos(now.boot_ns()), grace_period, me, &peers, &seen);
         let mut elections = 0;
         let processes = peers.len();
         let interval = self.interval();
-        for ((entry, order), seen) in entries.iter_mut().zip(orders).zip(seen) {
+        for ((entry, balance_action), seen) in entries.iter_mut().zip(actions).zip(seen) {
             entry.leaderless_since = if matches!(seen, ObservedLeader::Led(_)) {
                 None
             } else {
@@ -199,12 +199,15 @@ impl Rebalancer {
             };
             // The balancer would return a free election to the member that has just released it, so the
             // intended successor keeps campaigning.
-            let is_succeeding = entry.order == BalanceAction::Campaign
+            let is_succeeding = entry.balance_action == BalanceAction::Campaign
                 && entry.leaderless_since.is_some_and(|since| now.observer_elapsed(since) < interval)
                 && !entry.handle.is_paused();
-            if !is_succeeding && std::mem::replace(&mut entry.order, order) != order {
-                elections +=
-                    usize::from(order == BalanceAction::HandOver && !entry.is_switchover_target(now));
+            if !is_succeeding
+                && std::mem::replace(&mut entry.balance_action, balance_action) != balance_action
+            {
+                elections += usize::from(
+                    balance_action == BalanceAction::HandOver && !entry.is_switchover_target(now),
+                );
             }
         }
         if elections > 0 {

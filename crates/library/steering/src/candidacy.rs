@@ -280,10 +280,10 @@ impl Steering {
 
     /// Updates the status that this candidate shares with the others. Returns whether it has changed.
     pub(crate) fn refresh(&mut self, requests: &KnownRequests, now: Moment) -> bool {
-        let is_away = self.directory.is_election_set() && self.directory.is_away(now);
+        let declines_share = self.directory.is_election_set() && self.directory.declines_share(now);
         let is_failing =
             self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.entries, now));
-        let has_changed = self.local.refresh(&self.entries, is_away, is_failing, now);
+        let has_changed = self.local.refresh(&self.entries, declines_share, is_failing, now);
         if has_changed {
             let me = &self.local.candidate;
             tracing::debug!(election = %self.directory.candidate_info().election, unable = me.unable,
@@ -296,7 +296,7 @@ impl Steering {
     fn refresh_work(&mut self, requests: &KnownRequests, now: Moment) -> bool {
         let (Some(work), None) = (&mut self.work, &self.pending_switchover) else { return false };
         let RosterView { roster, has_quorum, .. } = &self.view;
-        let notes = VoterData { roster, requests: requests.all(), is_informed: *has_quorum };
+        let notes = VoterData { roster, requests: requests.all(), has_quorum: *has_quorum };
         let has_changed = work.refresh(&mut self.local.candidate, &self.entries, notes, now);
         self.local.set_yields_to_proven(work.rollout().yields_to_proven());
         has_changed
@@ -312,10 +312,10 @@ impl Steering {
         }
         self.last_routine_decision = is_routine.then_some(now);
         let ttl = self.directory.candidate_info().ttl;
-        let is_informed = self.view.is_informed(now);
+        let knows_pauses = self.view.knows_pauses(now);
         let me = &self.local.candidate;
         let roster = &self.view.roster;
-        if is_informed && let Some(rebalancer) = &mut self.rebalancer {
+        if knows_pauses && let Some(rebalancer) = &mut self.rebalancer {
             rebalancer.rebalance(&mut self.entries, roster, me.priority, now);
         }
         // A member of the set that is missing from the list of candidates may run Quorate 0.1.0-pre2. That
@@ -332,7 +332,7 @@ impl Steering {
             is_election_set: self.directory.is_election_set(),
             is_roster_current: self.view.is_roster_current(),
             awaits_roster: self.view.awaits_roster(),
-            is_informed,
+            knows_pauses,
             // Delay campaigns until the pauses have been read once. The delay starts only when voters respond,
             // so it leaves time for that read.
             min_defer: if self.view.has_read() {
@@ -483,7 +483,7 @@ impl Steering {
         self.decide(requests, now.at, log);
         let mut notes = Vec::new();
         if !self.view.awaits_roster() {
-            let mut finished = self.entries.finished_switchovers(requests, read.is_informed);
+            let mut finished = self.entries.finished_switchovers(requests, read.has_quorum);
             if self.has_legacy_peer() {
                 // A leader that runs Quorate 0.2.0 cannot see switchovers in the election's own key, so end
                 // them on its behalf.

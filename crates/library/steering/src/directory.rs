@@ -348,7 +348,7 @@ impl Directory {
 
     /// Whether this candidate wants no share of the set at `now`: it has resigned all elections, is stuck in one, or its worker is not healthy.
     #[must_use]
-    pub fn is_away(&self, now: Moment) -> bool {
+    pub fn declines_share(&self, now: Moment) -> bool {
         self.has_resigned_all(now)
             || self.shared.is_unhealthy.load(Ordering::Relaxed)
             || WorkHandle::was_any_work_stuck()

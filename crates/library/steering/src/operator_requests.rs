@@ -198,10 +198,10 @@ impl OperatorRequests {
                 _ => missing_notes.push((name, known)),
             }
         }
-        let room = MAX_NOTES.saturating_sub(notes.len() + missing_notes.len());
-        if room > 0 {
+        let free_slots = MAX_NOTES.saturating_sub(notes.len() + missing_notes.len());
+        if free_slots > 0 {
             optional.sort_by_key(|(_, known)| Reverse((known.is_in_force(now), known.number)));
-            missing_notes.extend(optional.into_iter().take(room));
+            missing_notes.extend(optional.into_iter().take(free_slots));
         }
         missing_notes.into_iter().map(|(name, known)| known.note(name, now)).collect()
     }

@@ -130,7 +130,7 @@ impl SteeringEntries {
 
     /// Tells each election when to ask for the lease, and whether to hand over.
     pub(crate) fn decide(&mut self, inputs: &DecisionInputs<'_>, log: &mut ChangeLog) -> PendingActions {
-        let DecisionInputs { now, me, requests, roster, is_informed, .. } = *inputs;
+        let DecisionInputs { now, me, requests, roster, knows_pauses, .. } = *inputs;
         let global_pause = requests.global_pause(now);
         let contenders = Contenders::new(me, roster.present(now));
         if contenders.has_preferred() {
@@ -140,7 +140,7 @@ impl SteeringEntries {
             self.reserve_for_unlisted(inputs);
         }
         let has_preferred = contenders.has_preferred() || self.unlisted_preferred.is_suspected();
-        let may_change = !is_informed || global_pause.is_some() || has_preferred || inputs.keeps_trial;
+        let may_change = !knows_pauses || global_pause.is_some() || has_preferred || inputs.keeps_trial;
         let handovers_under_way = self.iter().filter(|entry| entry.is_handing_over(now)).count();
         let has_overloaded_peer = !me.is_overloaded
             && me.unable.is_none()
@@ -187,7 +187,7 @@ impl SteeringEntries {
         let election = &handle.candidate_info().election;
         let of_name = |number| EntryId { election: election.clone(), number };
         let mut entries = self.all.range_mut(of_name(0)..=of_name(u64::MAX)).map(|(_, entry)| entry);
-        let Some(entry) = entries.find(|entry| entry.handle.is(handle)) else { return false };
+        let Some(entry) = entries.find(|entry| entry.handle.is_same_candidate(handle)) else { return false };
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, term) => {
                 entry.failback_backoff.record_running(now, false);
@@ -205,14 +205,14 @@ impl SteeringEntries {
 
     /// The elections whose switchover has completed or has lost its target. This leader must withdraw these
     /// requests, or they would apply again at the next election.
-    pub(crate) fn finished_switchovers(&self, known: &KnownRequests, is_informed: bool) -> Vec<String> {
+    pub(crate) fn finished_switchovers(&self, known: &KnownRequests, has_quorum: bool) -> Vec<String> {
         let now = clock::now().at;
         let requests = known.all();
         let is_finished = |election: &str, entry: &SteeringEntry| {
             let term = entry.handle.term(now)?;
             let request = requests.switchover(election, now)?;
             let stays = !entry.has_handed_over(term) && entry.propagation.is_none();
-            Some(request.term < term || is_informed && stays && requests.pause(election, now).is_none())
+            Some(request.term < term || has_quorum && stays && requests.pause(election, now).is_none())
         };
         let entries = self.all.iter().filter(|(id, _)| known.concerns(&id.election));
         let finished = entries.filter(|(id, entry)| is_finished(&id.election, entry) == Some(true));

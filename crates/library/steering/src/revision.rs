@@ -200,6 +200,6 @@ impl RevisionNote {
 
     /// Leaves out the other revisions that have no trial report, so that the candidate's status fits the voters' size limit.
     pub(crate) fn shorten(&mut self) {
-        self.ledger = self.ledger.only(self.reports.iter().map(TrialReport::id).chain([self.id()]));
+        self.ledger = self.ledger.restricted_to(self.reports.iter().map(TrialReport::id).chain([self.id()]));
     }
 }

@@ -83,9 +83,9 @@ pub(crate) struct OtherElection<'a> {
     /// The current leader has missed a renewal.
     pub(crate) is_leader_late: bool,
     /// The election is paused, or this candidate is inert in it.
-    pub(crate) is_closed: bool,
+    pub(crate) is_paused_or_inert: bool,
     /// A switchover of this election is under way.
-    pub(crate) has_request: bool,
+    pub(crate) has_switchover: bool,
 }
 
 /// What a candidate knows at one instant, after it has read the other candidates' statuses and the operator requests.
@@ -215,7 +215,7 @@ impl Rollout {
             // Counting from the last handover moves the elections of a set one at a time.
             work.state_for.min(since_handover) >= timeout.saturating_mul(backoff_factor)
         };
-        let work = facts.own_work.iter().filter(|work| !work.has_request).find(is_overdue)?;
+        let work = facts.own_work.iter().filter(|work| !work.has_switchover).find(is_overdue)?;
         let peers = self.trials.as_ref().map(Trials::peers);
         let to = Peers::successor(peers, facts.others, has_slots)?.clone();
         if !is_on_trial {

@@ -280,7 +280,7 @@ impl Scheduler {
         self.batches -= 1;
         let read = reading.notes();
         self.learn(read, &readers);
-        if !read.is_informed {
+        if !read.has_quorum {
             // Retry reading the operator requests separately, because thousands of candidacies space out their own retries.
             self.read_requests_at(uptime(clock::now().at) + self.note_store.timeout());
         }

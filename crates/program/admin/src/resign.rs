@@ -18,9 +18,9 @@ use std::time::Duration;
 use serde::Serialize;
 
 pub use self::error::{ResignError, TargetError};
-use self::find::FoundAgent;
+use self::find::FoundCandidate;
 pub use self::hand_over::SingleResignReport;
-pub use self::host::{AgentFailure, HostReport, HostSurvey, StillLeading, resign_all, survey};
+pub use self::host::{CandidateFailure, HostReport, HostSurvey, StillLeading, resign_all, survey};
 pub use self::several::{Handover, SetResignReport};
 pub use self::status::SeenLeader;
 pub use self::target::{Host, ResignTarget};
@@ -86,11 +86,11 @@ pub async fn resign(
     // Read `/status` first, with a short timeout. A server that is not a candidate then fails fast, not after
     // the long timeout of `/resign`.
     let found = find::find(target, !campaign_delay.is_zero()).await?;
-    resign_agent(&found, &named_elections, campaign_delay, &mut progress).await
+    resign_candidate(&found, &named_elections, campaign_delay, &mut progress).await
 }
 
-async fn resign_agent(
-    FoundAgent { agent, status }: &FoundAgent,
+async fn resign_candidate(
+    FoundCandidate { agent, status }: &FoundCandidate,
     named_elections: &[String],
     campaign_delay: Duration,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,

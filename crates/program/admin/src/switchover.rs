@@ -24,7 +24,7 @@ const WORK_STOP_TIMEOUT: Duration = Duration::from_mins(70);
 /// How many TTLs without a leader to wait before concluding that no candidate will take over.
 const MAX_LEADERLESS_TTLS: u32 = 2;
 /// How long to wait for the next leader to record the length of the leaderless gap.
-const GAP_TIMEOUT: Duration = Duration::from_secs(2);
+const LEADERLESS_GAP_REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The switchover that an operator asks for.
 #[derive(Clone, Copy, Debug)]
@@ -298,7 +298,7 @@ async fn wait_for_work(
 }
 
 /// Reads the history once the next leader has recorded the leaderless gap or, if its leadership has ended,
-/// the reason. Waits at most [`GAP_TIMEOUT`].
+/// the reason. Waits at most [`LEADERLESS_GAP_REPORT_TIMEOUT`].
 async fn settled_history(client: &AdminClient, next: &Leader, work: WorkOutcome) -> Vec<Tenure> {
     let begun = clock::now().at;
     loop {
@@ -311,7 +311,7 @@ async fn settled_history(client: &AdminClient, next: &Leader, work: WorkOutcome)
         } else {
             gap_before(&history, &client.election, next.term).is_some()
         };
-        if is_reported || clock::now().at.observer_elapsed(begun) >= GAP_TIMEOUT {
+        if is_reported || clock::now().at.observer_elapsed(begun) >= LEADERLESS_GAP_REPORT_TIMEOUT {
             return history;
         }
         tokio::time::sleep(POLL_INTERVAL).await;

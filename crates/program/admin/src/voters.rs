@@ -36,7 +36,7 @@ pub(crate) struct VoterClients {
 /// How long it took to reach one voter, or to give up.
 #[derive(Clone, Copy)]
 pub(crate) struct ConnectTimes {
-    pub(crate) look_up: Duration,
+    pub(crate) dns_lookup: Duration,
     pub(crate) handshake: Duration,
 }
 
@@ -116,7 +116,7 @@ impl VoterClients {
             let found = clock::now().at;
             voter.connect(self.timeout).await;
             ConnectTimes {
-                look_up: found.leader_elapsed(begun),
+                dns_lookup: found.leader_elapsed(begun),
                 handshake: clock::now().at.leader_elapsed(found),
             }
         }))

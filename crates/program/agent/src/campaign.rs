@@ -88,8 +88,8 @@ pub(crate) fn init_logging_without_safety_warnings(
     Ok((config, log_guard))
 }
 
-/// The running candidate's state, from which a subcommand builds its [`AgentExtension`].
-pub struct AgentContext {
+/// The running candidate's state, from which a subcommand builds its [`CampaignExtension`].
+pub struct CampaignContext {
     /// The address on which HTTP listens.
     pub address: SocketAddr,
     /// The elections of this process. A single election is already registered; the elections of a set follow
@@ -108,7 +108,7 @@ pub type CompanionTask = Pin<Box<dyn Future<Output = anyhow::Result<Exit>>>>;
 pub type GateFactory<'a> = Box<dyn FnMut(LocalElection) -> anyhow::Result<Vec<Box<dyn Gate>>> + 'a>;
 
 /// What `run` or `exec` adds to the candidate: the parts that start and stop with a leadership (gates), and a background task.
-pub struct AgentExtension<'a> {
+pub struct CampaignExtension<'a> {
     /// Called once per election to create the parts that start and stop with its leadership.
     pub gate_factory: GateFactory<'a>,
     /// The task that runs alongside the elections.
@@ -136,7 +136,7 @@ pub(crate) fn campaign<'a>(
     port: Port,
     stops: StopSignalSource,
     options: CampaignOptions,
-    extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
+    extend: impl FnOnce(CampaignContext) -> anyhow::Result<CampaignExtension<'a>>,
 ) -> anyhow::Result<Exit> {
     let main = runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
     // With a set of elections, the main thread is busy starting commands. So the elections get their own thread,
@@ -170,7 +170,7 @@ async fn run<'a>(
     runtime: Handle,
     shutdown: CancellationToken,
     options: CampaignOptions,
-    extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
+    extend: impl FnOnce(CampaignContext) -> anyhow::Result<CampaignExtension<'a>>,
 ) -> anyhow::Result<Exit> {
     let CampaignOptions { policy, work_policy } = options;
     let address = port.address;
@@ -201,12 +201,13 @@ async fn run<'a>(
     let http = server.start(config, port, None, None)?;
     let cluster =
         KubernetesThread::start(config, &directory).context("cannot start the thread for Kubernetes")?;
-    let context = AgentContext { address, directory: directory.clone(), shutdown: shutdown.clone() };
-    let AgentExtension { gate_factory, companion, awaits_companion } = extend(context)?;
+    let context = CampaignContext { address, directory: directory.clone(), shutdown: shutdown.clone() };
+    let CampaignExtension { gate_factory, companion, awaits_companion } = extend(context)?;
     let Ok(file) = StatusFileHandle::start(config, &directory) else { return Ok(Exit::Configuration) };
     let drain_timeout = config.timing.drain_timeout;
     let running = JoinSet::new();
-    let mut agent = Agent { runtime, shutdown, gate_factory, file, cluster, drain_timeout, running, http };
+    let mut agent =
+        ElectionRunner { runtime, shutdown, gate_factory, file, cluster, drain_timeout, running, http };
     if let Some((joined, removed)) = single_election {
         agent.start(joined, removed)?;
     } else {
@@ -216,7 +217,7 @@ async fn run<'a>(
     agent.run(set, name_file, companion, awaits_companion).await
 }
 
-struct Agent<'a> {
+struct ElectionRunner<'a> {
     /// The runtime that runs the election tasks.
     runtime: Handle,
     shutdown: CancellationToken,
@@ -228,7 +229,7 @@ struct Agent<'a> {
     http: RunningHttpServer,
 }
 
-impl Agent<'_> {
+impl ElectionRunner<'_> {
     /// Runs an election, and the work that follows its leadership, until `removed` is cancelled.
     fn start(&mut self, mut joined: JoinedElection, removed: CancellationToken) -> anyhow::Result<()> {
         planted::let_standby_give_up(&joined);

@@ -29,7 +29,7 @@ use self::extension::SingleCommand;
 use self::settings::watchdog;
 pub use self::settings::{CommandKind, ExecSettings, RolloutSettings};
 pub use self::validation::validate;
-use crate::{AgentContext, CampaignOptions, Exit, Supervision, campaign, process_split, reduced_safety};
+use crate::{CampaignContext, CampaignOptions, Exit, Supervision, campaign, process_split, reduced_safety};
 
 /// Campaigns, and runs the command while leading, until the process ends. The settings must have passed [`validate`].
 /// Must be called before there is a second thread.
@@ -67,7 +67,7 @@ pub fn run(loaded: LoadedConfig, settings: &ExecSettings, supervision: Supervisi
     };
     let port = job::bind_port(&mut config, settings)?;
     let mut elections = None;
-    let exit = campaign(&config, port, stops, options, |AgentContext { address, directory, shutdown }| {
+    let exit = campaign(&config, port, stops, options, |CampaignContext { address, directory, shutdown }| {
         elections = Some(directory);
         let plan = settings.command_plan(&config, isolation, address);
         if is_election_set {

@@ -27,7 +27,9 @@ mod status_file_handle;
 pub mod telemetry;
 
 use campaign::campaign;
-pub use campaign::{AgentContext, AgentExtension, CampaignOptions, CompanionTask, GateFactory, init_logging};
+pub use campaign::{
+    CampaignContext, CampaignExtension, CampaignOptions, CompanionTask, GateFactory, init_logging,
+};
 pub use exit::{Exit, StartError};
 pub use http::{BindError, Endpoints, bind};
 pub use http_thread::OnPortInUse;

@@ -18,8 +18,8 @@ use quorate_supervisor::guardian::{CommandSpec, StopSignals};
 use crate::election_adapter::{AllElections, LocalLeadership};
 use crate::http_thread::Port;
 use crate::{
-    AgentContext, AgentExtension, CampaignOptions, Exit, OnPortInUse, StartError, Supervision, campaign,
-    init_logging, process_split, stop_signals,
+    CampaignContext, CampaignExtension, CampaignOptions, Exit, OnPortInUse, StartError, Supervision,
+    campaign, init_logging, process_split, stop_signals,
 };
 
 /// The options of `run` that are not keys of the configuration.
@@ -92,7 +92,7 @@ pub fn run(
         Port::bind(&config, OnPortInUse::Fail)?,
         stops,
         CampaignOptions::default(),
-        |AgentContext { directory, .. }| {
+        |CampaignContext { directory, .. }| {
             let only = if is_election_set { None } else { directory.all().pop() };
             let watchdog = async move {
                 let Some(only) = only else { return pending().await };
@@ -114,7 +114,7 @@ pub fn run(
             });
             // There is no work to start or stop: a worker that checks leadership before each action stops by itself
             // when the leadership ends.
-            Ok(AgentExtension {
+            Ok(CampaignExtension {
                 gate_factory: Box::new(|_| Ok(Vec::new())),
                 companion,
                 awaits_companion: false,

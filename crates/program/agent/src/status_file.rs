@@ -79,7 +79,7 @@ impl StatusFile {
         let file_state = writer.file_state.subscribe();
         writer.write()?;
         thread::start("quorate-file", DeadlineTimer::new, move |runtime, alarm| {
-            if is_planted_to_break() {
+            if is_writer_failure_injected() {
                 return;
             }
             runtime.block_on(writer.run(receiver, changes, alarm));
@@ -110,7 +110,7 @@ impl StatusFile {
 }
 
 /// Whether a test has requested that the writer thread end as if it had panicked.
-fn is_planted_to_break() -> bool {
+fn is_writer_failure_injected() -> bool {
     cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_STATUS_FILE_BREAKS").is_some()
 }
 

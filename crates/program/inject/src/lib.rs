@@ -227,7 +227,7 @@ fn is_selected(workload: &Workload, only: &[String]) -> bool {
 /// The reason to skip a workload, if any. Fails if `only` explicitly names a workload that cannot be
 /// injected.
 fn skip_reason(workload: &Workload, object: &Value, only: &[String]) -> Result<Option<String>, String> {
-    if let Some(why) = workload.borrows_template(object) {
+    if let Some(why) = workload.borrowed_template_reason(object) {
         // Fail only for `KIND/NAME`. A bare name may mean the Rollout's Deployment, which often has the same name.
         let is_meant = only.iter().any(|name| name.contains('/') && workload.matches_name(name));
         return if is_meant { Err(why) } else { Ok(Some(why)) };

@@ -106,7 +106,7 @@ fn keep_pod_management_policy(workload: &Workload, before: &Value, after: &mut V
         (false, true, _) => report.warn(format!(
             "Kubernetes refuses another podManagementPolicy. Write this output to a file, run `kubectl delete {} \
              --cascade=orphan`, which leaves pods and volumes, then apply the file",
-            workload.for_kubectl()
+            workload.kubectl_arguments()
         )),
         _ => {}
     }

@@ -96,7 +96,7 @@ impl InjectionRecord {
         fields::remove_named(spec, "imagePullSecrets", &record.pull_secrets);
         let metadata = workload.template_mapping_mut(object, &["metadata"])?;
         if record.is_evictable {
-            pod::undo_eviction(metadata);
+            pod::undo_allow_eviction(metadata);
         }
         fields::remove_named(metadata, "labels", &[RELEASE_LABEL]);
         fields::remove_named(metadata, "annotations", &[ANNOTATION]);

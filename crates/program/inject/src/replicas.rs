@@ -14,7 +14,7 @@ use crate::{Report, Settings, fields};
 const KEY: &str = "replicas";
 /// The workload annotation that marks an injection at 0 replicas. It is not part of the [`InjectionRecord`], because the pod
 /// templates written for released Quorate versions must stay the same.
-const FROM_ZERO_ANNOTATION: &str = "quorate.dev/injected-from-zero";
+const INJECTED_AT_ZERO_ANNOTATION: &str = "quorate.dev/injected-from-zero";
 
 /// Applies `--replicas`, or keeps the count of `before`, the workload as it was read. In `object`, undoing
 /// the `former` injection has restored an older count.
@@ -41,7 +41,7 @@ pub(crate) fn set(
 
     if *current == 0 && original.is_none() && !record.is_agent() {
         fields::mapping(object, &["metadata", "annotations"])?
-            .insert(FROM_ZERO_ANNOTATION.into(), "true".into());
+            .insert(INJECTED_AT_ZERO_ANNOTATION.into(), "true".into());
         if former.is_none() && replica_count(object) > 1 {
             report.note(format!(
                 "`kubectl rollout undo` would remove the candidate, and all {} pods would work at once: go back with \
@@ -58,7 +58,7 @@ pub(crate) fn set(
 
 /// Whether the workload was scaled to 0 when it was injected, so that all its pods have a candidate.
 pub(crate) fn was_injected_at_zero_replicas(object: &Value) -> bool {
-    object["metadata"]["annotations"][FROM_ZERO_ANNOTATION] == "true"
+    object["metadata"]["annotations"][INJECTED_AT_ZERO_ANNOTATION] == "true"
 }
 
 /// Sets the replica count of `object` after its injection was undone. A workload at 0 replicas stays at 0
@@ -92,7 +92,7 @@ pub(crate) fn warn_of_parallel_work(
     neighbours: &Neighbours,
     report: &mut Report,
 ) {
-    if workload.is_for_injector(object) {
+    if workload.has_injector_label(object) {
         report.warn(
             "all pods will work at once again, unless the injector serves their label quorate.dev/inject",
         );
@@ -105,7 +105,7 @@ pub(crate) fn warn_of_parallel_work(
     let remedy = format!(
         "if only one may work, first run `kubectl scale {} --replicas 0`, wait until the pods are gone, and give \
          --replicas 1",
-        workload.for_kubectl()
+        workload.kubectl_arguments()
     );
     match replica_count(object) {
         0 => report.note("it stays at 0 replicas, and each pod that you start will work"),
@@ -143,6 +143,6 @@ fn applicable_replicas(workload: &Workload, desired: Option<u16>, report: &mut R
 
 fn remove_annotation(object: &mut Value) {
     if let Some(Value::Object(metadata)) = object.get_mut("metadata") {
-        fields::remove_named(metadata, "annotations", &[FROM_ZERO_ANNOTATION]);
+        fields::remove_named(metadata, "annotations", &[INJECTED_AT_ZERO_ANNOTATION]);
     }
 }

@@ -13,7 +13,7 @@ const MAX_REPLICAS_FOR_ALL_BUT_ONE: u64 = 100;
 const IGNORE_HEALTH_ANNOTATION: &str = "argocd.argoproj.io/ignore-healthcheck";
 /// The annotation that shows that the injection added [`IGNORE_HEALTH_ANNOTATION`]. A field in the [`InjectionRecord`] would change the
 /// pod template, and so replace the pods.
-const ADDED_ANNOTATION: &str = "quorate.dev/injected-annotation";
+const IGNORE_HEALTH_MARKER_ANNOTATION: &str = "quorate.dev/injected-annotation";
 
 pub(crate) fn allow_unready_pods(
     workload: &Workload,
@@ -73,7 +73,7 @@ pub(crate) fn allow_unready_pods(
     {
         let annotations = fields::mapping(object, &["metadata", "annotations"])?;
         annotations.insert(IGNORE_HEALTH_ANNOTATION.into(), "true".into());
-        annotations.insert(ADDED_ANNOTATION.into(), IGNORE_HEALTH_ANNOTATION.into());
+        annotations.insert(IGNORE_HEALTH_MARKER_ANNOTATION.into(), IGNORE_HEALTH_ANNOTATION.into());
         report.change(format!(
             "Argo CD leaves it out of the application's health ({IGNORE_HEALTH_ANNOTATION})"
         ));
@@ -84,10 +84,13 @@ pub(crate) fn allow_unready_pods(
 /// Removes the annotation for Argo CD, unless the workload's owner has set or changed it.
 pub(crate) fn remove_annotation(object: &mut Value) {
     let annotations = &object["metadata"]["annotations"];
-    let is_added = annotations[ADDED_ANNOTATION] == IGNORE_HEALTH_ANNOTATION
+    let is_added = annotations[IGNORE_HEALTH_MARKER_ANNOTATION] == IGNORE_HEALTH_ANNOTATION
         && annotations[IGNORE_HEALTH_ANNOTATION] == "true";
-    let names: &[&str] =
-        if is_added { &[ADDED_ANNOTATION, IGNORE_HEALTH_ANNOTATION] } else { &[ADDED_ANNOTATION] };
+    let names: &[&str] = if is_added {
+        &[IGNORE_HEALTH_MARKER_ANNOTATION, IGNORE_HEALTH_ANNOTATION]
+    } else {
+        &[IGNORE_HEALTH_MARKER_ANNOTATION]
+    };
     if let Some(Value::Object(metadata)) = object.get_mut("metadata") {
         fields::remove_named(metadata, "annotations", names);
     }
@@ -195,7 +198,7 @@ pub(crate) fn check_old_pods(
         Some(_) => "pods that run already are in another election",
     };
     let spec = &before["spec"];
-    let named = workload.for_kubectl();
+    let named = workload.kubectl_arguments();
     let replicas = spec["replicas"].as_u64().unwrap_or(1);
     let desired = if workload.has_replicas() { settings.replicas.map(u64::from) } else { None };
     // More replicas mean more old pods, because a Deployment scales up its old revision first, whatever its strategy.

@@ -124,7 +124,7 @@ impl Standbys<'_> {
             (None, Tool::InjectCommand { .. }) if replicas::was_injected_at_zero_replicas(self.object) => {
                 format!(
                     "once its pod works, run `kubectl scale {} --replicas 2`",
-                    self.workload.for_kubectl()
+                    self.workload.kubectl_arguments()
                 )
             }
             (None, Tool::InjectCommand { is_live: true }) => {

@@ -96,7 +96,7 @@ impl Workload {
     }
 
     /// The kubectl arguments that name this workload, such as `deployment/billing -n shop`.
-    pub(crate) fn for_kubectl(&self) -> String {
+    pub(crate) fn kubectl_arguments(&self) -> String {
         format!("{self}{}", self.namespace_flag())
     }
 
@@ -175,7 +175,7 @@ impl Workload {
     }
 
     /// Whether the pod template has the label that the injector selects.
-    pub(crate) fn is_for_injector(&self, object: &Value) -> bool {
+    pub(crate) fn has_injector_label(&self, object: &Value) -> bool {
         self.template(object)["metadata"]["labels"][INJECT_KEY] == "enabled"
     }
 
@@ -185,7 +185,7 @@ impl Workload {
     }
 
     /// The reason to skip the workload, if it is a Rollout that takes its pod template from another workload.
-    pub(crate) fn borrows_template(&self, object: &Value) -> Option<String> {
+    pub(crate) fn borrowed_template_reason(&self, object: &Value) -> Option<String> {
         let other = &object["spec"]["workloadRef"];
         (self.kind == Kind::Rollout && other.is_object()).then(|| {
             let kind = other["kind"].as_str().unwrap_or("Deployment").to_lowercase();

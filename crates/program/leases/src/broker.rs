@@ -157,12 +157,12 @@ impl Leases {
 
     /// Ends the lease with this ID, or cancels the pending request for it. Waits until the name is released,
     /// unless `holdAtLeastMs` still keeps the name.
-    pub(super) async fn delete(&self, id: LeaseId, ends_hold: bool) {
+    pub(super) async fn delete(&self, id: LeaseId, ends_min_hold: bool) {
         // Mark the ID as deleted before the lookup. A concurrent request registers its lease first and then checks
         // for a deletion, so one side sees the other.
         self.0.chosen_ids.delete(id);
         let Some(held) = self.find(id) else { return };
-        if ends_hold {
+        if ends_min_hold {
             held.min_hold.end();
         }
         held.delete();

@@ -57,7 +57,7 @@ pub(super) fn chosen_id(headers: &HeaderMap) -> Result<Option<LeaseId>, Refusal>
 }
 
 /// Whether a `DELETE` asks to release the lease before `holdAtLeastMs` has passed. `None` if its query is invalid.
-pub(super) fn ends_hold(uri: &Uri) -> Option<bool> {
+pub(super) fn ends_min_hold(uri: &Uri) -> Option<bool> {
     let query = uri.query().unwrap_or_default().to_ascii_lowercase();
     let ends = query.split('&').any(|pair| matches!(pair, "hold=false" | "hold=0" | "hold=no"));
     let keeps = query.split('&').all(|pair| matches!(pair, "" | "hold=true" | "hold=1" | "hold=yes"));

@@ -19,7 +19,7 @@ use serde_json::json;
 use super::broker::Leases;
 use super::held::LeaseId;
 use super::refusal::Refusal;
-use super::request::{Fields, chosen_id, ends_hold};
+use super::request::{Fields, chosen_id, ends_min_hold};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -94,11 +94,11 @@ async fn keep(State(leases): State<Leases>, id: IdInPath, request: Request) -> R
 
 async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> Result<StatusCode, Refusal> {
     let Some(id) = parse(id) else { return Ok(StatusCode::NO_CONTENT) };
-    let ends_hold = ends_hold(&uri);
-    leases.delete(id, ends_hold == Some(true)).await;
+    let ends_min_hold = ends_min_hold(&uri);
+    leases.delete(id, ends_min_hold == Some(true)).await;
     // Refuse an invalid query only while `holdAtLeastMs` keeps the lease. Quorate 0.2.0 ignored all queries, and
     // its clients must keep working.
-    if ends_hold.is_none() && leases.find(id).is_some_and(|held| held.min_hold.is_active()) {
+    if ends_min_hold.is_none() && leases.find(id).is_some_and(|held| held.min_hold.is_active()) {
         return Err(Refusal::bad_request(
             "the query must be hold=false or hold=true. The work counts as ended, but its hold goes on",
         ));

@@ -93,7 +93,7 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
     let elector = elector.process_group(0).spawn()?;
     drop((pipe, stops_pipe));
     if scope == Scope::CommandOfSet {
-        supervisor = supervisor.in_set();
+        supervisor = supervisor.for_set_command();
         // If closing fails, the parent sees end-of-file only when the guardian exits.
         let _ = take_stdin();
     }

@@ -63,22 +63,22 @@ impl<'a> LookAhead<'a> {
     /// Stores at the voters that this host waits for the names that are not taken yet. Repeats that every renewal
     /// interval, because each renewal by a holder restarts the wait. A call that gets its names within a voter
     /// timeout sends nothing.
-    pub(super) async fn keep_marking(&self) -> Infallible {
+    pub(super) async fn keep_storing_wait_time(&self) -> Infallible {
         tokio::time::sleep(self.timing.voter_timeout).await;
         loop {
             let watched = self.lock.voters.watched.enter(self.lock.candidate.prefix(), self.later_names());
-            let marking = join_all(self.voters().map(|voter| self.mark_at(voter, &watched.names)));
+            let marking = join_all(self.voters().map(|voter| self.store_wait_time_at(voter, &watched.names)));
             join(marking, tokio::time::sleep(self.timing.renew_interval)).await;
         }
     }
 
     /// Stores at the voters that this host waits for the remaining names, so that its next try continues the wait.
     /// Returns when a quorum has responded, so that a silent voter does not delay the error.
-    pub(super) async fn mark_once(&self) {
+    pub(super) async fn store_wait_time_once(&self) {
         let names = self.later_names();
         let list = self.lock.voters.node(self.lock.candidate.prefix()).lists().list();
         let mut marking: FuturesUnordered<_> =
-            self.voters().map(|voter| self.mark_at(voter, names)).collect();
+            self.voters().map(|voter| self.store_wait_time_at(voter, names)).collect();
         let at_quorum = async {
             let mut marked = VoterSet::EMPTY;
             while !list.is_quorum(marked)
@@ -103,12 +103,12 @@ impl<'a> LookAhead<'a> {
     }
 
     /// Stores at one voter that this host waits for each of `names` that is held. Returns the voter's index on success.
-    async fn mark_at(
+    async fn store_wait_time_at(
         &self,
         (index, voter): (VoterIndex, ScopedVoter),
         names: &[String],
     ) -> Option<VoterIndex> {
-        voter.mark_held(names, self.timing.voter_timeout).await.then_some(index)
+        voter.store_wait_time_for_held(names, self.timing.voter_timeout).await.then_some(index)
     }
 }
 

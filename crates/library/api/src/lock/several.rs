@@ -143,7 +143,7 @@ impl LocksBuilder {
             let mut locks = Locks { all: Vec::with_capacity(names.len()) };
             let taken = tokio::select! {
                 taken = self.take_in_order(&names, if_held, started_at, &mut locks, &look_ahead) => taken,
-                never = look_ahead.keep_marking() => match never {},
+                never = look_ahead.keep_storing_wait_time() => match never {},
             };
             let lost = match taken {
                 Ok(None) => {
@@ -155,7 +155,7 @@ impl LocksBuilder {
             };
             locks.release().await;
             if matches!(lost, Err(NotAcquired { error: Error::Locked { .. }, .. })) {
-                look_ahead.mark_once().await;
+                look_ahead.store_wait_time_once().await;
             }
             let lock = lost?;
             let waited = clock::now().at.leader_elapsed(started_at);

@@ -13,7 +13,7 @@ pub(super) struct Pattern<'a> {
     /// Each range, with the text before it.
     ranges: Vec<(&'a str, Range)>,
     /// The text after the last range.
-    end: &'a str,
+    suffix: &'a str,
 }
 
 #[derive(Debug)]
@@ -34,7 +34,7 @@ impl<'a> Pattern<'a> {
                 parsed = text.len() - after.len();
             }
         }
-        Self { ranges, end: &text[parsed..] }
+        Self { ranges, suffix: &text[parsed..] }
     }
 
     pub(super) fn has_range(&self) -> bool {
@@ -73,7 +73,7 @@ impl<'a> Pattern<'a> {
             // Writing to a string cannot fail.
             let _ = write!(name, "{before}{number:0width$}");
         }
-        name + self.end
+        name + self.suffix
     }
 }
 

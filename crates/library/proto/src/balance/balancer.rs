@@ -71,9 +71,9 @@ impl Balancer {
         let leader =
             |seen: &ObservedLeader| if let ObservedLeader::Led(member) = seen { Some(*member) } else { None };
         let leaders: Vec<_> = seen.iter().map(leader).collect();
-        let orders = rule::orders(me, members, &leaders);
+        let balance_actions = rule::balance_actions(me, members, &leaders);
         let tracked = self.elections.iter_mut().zip(seen);
-        orders
+        balance_actions
             .into_iter()
             .zip(tracked)
             .map(|(order, (tracked, seen))| tracked.next(order, *seen, now, grace_period))

@@ -40,14 +40,14 @@ struct Load {
 /// For each election exactly one standby campaigns: the member that should take over if the leader leaves, or
 /// if the leader has more than its share.
 #[must_use]
-pub fn orders(me: MemberId, members: &Members, leaders: &[Option<MemberId>]) -> Vec<BalanceAction> {
-    let mut orders = vec![BalanceAction::Watch; leaders.len()];
+pub fn balance_actions(me: MemberId, members: &Members, leaders: &[Option<MemberId>]) -> Vec<BalanceAction> {
+    let mut actions = vec![BalanceAction::Watch; leaders.len()];
     let mut group: Vec<_> = members
         .iter()
         .map(|(&id, &weight)| Member { id, weight: usize::from(weight.max(1)), leads: Vec::new() })
         .collect();
     let place = |group: &[Member], id| group.binary_search_by_key(&id, |member| member.id).ok();
-    let Some(me) = place(&group, me) else { return orders };
+    let Some(me) = place(&group, me) else { return actions };
     let mut moving = Vec::new();
     for (election, leader) in leaders.iter().enumerate() {
         match leader.and_then(|leader| place(&group, leader)) {
@@ -62,10 +62,10 @@ pub fn orders(me: MemberId, members: &Members, leaders: &[Option<MemberId>]) -> 
         let surplus = member.leads.split_off(share.min(member.leads.len()));
         if place == me {
             for &election in &member.leads {
-                orders[election] = BalanceAction::Campaign;
+                actions[election] = BalanceAction::Campaign;
             }
             for &election in &surplus {
-                orders[election] = BalanceAction::HandOver;
+                actions[election] = BalanceAction::HandOver;
             }
         }
         moving.extend(surplus);
@@ -87,11 +87,11 @@ pub fn orders(me: MemberId, members: &Members, leaders: &[Option<MemberId>]) -> 
         mine.extend(slice_for_member(me - usize::from(gone < me), deficits, &member.leads));
     }
     for election in mine {
-        if orders[election] == BalanceAction::Watch {
-            orders[election] = BalanceAction::Campaign;
+        if actions[election] == BalanceAction::Watch {
+            actions[election] = BalanceAction::Campaign;
         }
     }
-    orders
+    actions
 }
 
 impl Member {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::{BalanceAction, Balancer, MemberId, Members, ObservedLeader, orders};
+use super::{BalanceAction, Balancer, MemberId, Members, ObservedLeader, balance_actions};
 
 /// The same seed, the same numbers.
 struct TestRng(u64);
@@ -61,7 +61,7 @@ fn plan(members: &Members, leaders: &Leaders) -> (BTreeSet<usize>, Vec<Vec<Membe
     let mut moves = BTreeSet::new();
     let mut next = vec![Vec::new(); leaders.len()];
     for &member in members.keys() {
-        for (election, order) in orders(member, members, leaders).into_iter().enumerate() {
+        for (election, order) in balance_actions(member, members, leaders).into_iter().enumerate() {
             let leads = leaders[election] == Some(member);
             match order {
                 BalanceAction::HandOver => assert!(leads && moves.insert(election)),

@@ -201,7 +201,7 @@ fn why_not_free(voters: &Voters, releaser: &Releaser, now: Moment) -> WaitReason
     // Ignore this candidate's own released ballots, which polls from before the release still show.
     match holders::observed_leader(voters, now).filter(|&(ballot, ..)| !releaser.has_released(ballot)) {
         Some((ballot, term, _)) => WaitReason::Held { ballot, term },
-        None => WaitReason::TooFewEligible(eligibility::census(voters, now)),
+        None => WaitReason::TooFewEligible(eligibility::classify_voters(voters, now)),
     }
 }
 

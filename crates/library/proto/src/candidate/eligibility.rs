@@ -69,25 +69,25 @@ pub(super) fn grantable_voters(voters: &Voters, now: Moment) -> VoterSet {
 }
 
 /// Groups the voters by the reason why they cannot grant. Used only for the log.
-pub(super) fn census(voters: &Voters, now: Moment) -> VoterEligibility {
-    let mut census = VoterEligibility::default();
+pub(super) fn classify_voters(voters: &Voters, now: Moment) -> VoterEligibility {
+    let mut eligibility = VoterEligibility::default();
     for voter in voters.list().active_voters().iter() {
         let tracked = &voters[voter];
         let record = if tracked.polls.is_reachable() { tracked.record() } else { None };
         let set = match record {
-            _ if eligible(voters, voter, now).is_some() => &mut census.eligible,
-            None if tracked.polls.awaits_first_poll() => &mut census.awaited,
-            None => &mut census.unreachable,
-            Some(_) if !tracked.polls.is_up_to_date() => &mut census.awaited,
-            Some(_) if tracked.same_server().is_some() => &mut census.duplicate,
+            _ if eligible(voters, voter, now).is_some() => &mut eligibility.eligible,
+            None if tracked.polls.awaits_first_poll() => &mut eligibility.awaited,
+            None => &mut eligibility.unreachable,
+            Some(_) if !tracked.polls.is_up_to_date() => &mut eligibility.awaited,
+            Some(_) if tracked.same_server().is_some() => &mut eligibility.duplicate,
             Some(watch) => match watch.observation.key {
-                LeaseKey::Foreign { .. } => &mut census.foreign,
-                LeaseKey::Holders { .. } => &mut census.held,
-                LeaseKey::Free if watch.is_held() => &mut census.held,
-                LeaseKey::Free => &mut census.joining,
+                LeaseKey::Foreign { .. } => &mut eligibility.foreign,
+                LeaseKey::Holders { .. } => &mut eligibility.held,
+                LeaseKey::Free if watch.is_held() => &mut eligibility.held,
+                LeaseKey::Free => &mut eligibility.joining,
             },
         };
         set.insert(voter);
     }
-    census
+    eligibility
 }

@@ -47,7 +47,7 @@ pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, n
         reads_wait_time: tracked.record().is_none_or(may_learn),
         checks_server_unused: memory_age::needs_unused_server_check(voters, voter),
         unchanged,
-        claim: renaming::name_claim(voters, voter),
+        claim: renaming::rename_request(voters, voter),
     }
 }
 

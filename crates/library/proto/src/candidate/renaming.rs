@@ -11,7 +11,7 @@ use crate::planted::Bug;
 
 /// The renaming request to include in the next poll of a misnamed voter. Renaming discards the voter's data,
 /// so with `onEpochReset: halt` no request is sent if that loss would halt the candidate.
-pub(super) fn name_claim(voters: &Voters, voter: VoterIndex) -> Option<VoterRenameRequest> {
+pub(super) fn rename_request(voters: &Voters, voter: VoterIndex) -> Option<VoterRenameRequest> {
     if !voters[voter].is_misnamed() || voters.planted().has(Bug::WrongNameKept) {
         return None;
     }

@@ -128,7 +128,7 @@ impl Queue {
     }
 
     /// Whether another command may be sent now.
-    pub(super) fn has_room(&self) -> bool {
+    pub(super) fn may_send_command(&self) -> bool {
         let max = if self.len() >= MAX_BATCH_SIZE && !self.is_slow {
             MAX_CONCURRENT_FULL_REQUESTS
         } else if self.prefers_larger_batches && self.len() < MAX_BATCH_SIZE {

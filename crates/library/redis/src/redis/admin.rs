@@ -70,7 +70,7 @@ impl VoterConnection {
     /// Deletes keys, each by a command of its own: they may be in different slots.
     pub(crate) async fn delete(&self, keys: &[String]) -> Result<(), VoterError> {
         let commands: Vec<_> =
-            keys.iter().map(|key| cmd("DEL").arg(&*self.naming.key(key)).clone()).collect();
+            keys.iter().map(|key| cmd("DEL").arg(&*self.primary_info.key(key)).clone()).collect();
         try_join_all(commands.iter().map(|command| self.call(command))).await.map(drop)
     }
 
@@ -131,8 +131,10 @@ impl VoterConnection {
     /// alternating fields and values.
     pub(crate) async fn fields(&self, hash: &str, cursor: &str) -> Result<(String, Vec<String>), VoterError> {
         parse_scan_page(
-            self.call(cmd("HSCAN").arg(&*self.naming.key(hash)).arg(cursor).arg("COUNT").arg(SCAN_PAGE_SIZE))
-                .await?,
+            self.call(
+                cmd("HSCAN").arg(&*self.primary_info.key(hash)).arg(cursor).arg("COUNT").arg(SCAN_PAGE_SIZE),
+            )
+            .await?,
         )
     }
 
@@ -156,7 +158,7 @@ impl VoterConnection {
         pattern: &str,
         cursor: &str,
     ) -> Result<(String, Vec<String>), VoterError> {
-        let prefix = self.naming.key(prefix);
+        let prefix = self.primary_info.key(prefix);
         let (next, keys) = self.keys(&format!("{prefix}{pattern}"), cursor).await?;
         Ok((next, keys.iter().filter_map(|key| key.strip_prefix(&*prefix)).map(str::to_owned).collect()))
     }

@@ -62,10 +62,11 @@ impl VoterConnection {
         match Preparation::of(operation) {
             Preparation::None => true,
             Preparation::CheckMarker => false,
-            Preparation::LoadMarker(instance) => {
-                self.marked.try_lock().is_ok_and(|marked| *marked == Some(instance))
-            }
-            Preparation::AwaitMarker => self.marked.try_lock().is_ok(),
+            Preparation::LoadMarker(instance) => self
+                .marker_loaded_for
+                .try_lock()
+                .is_ok_and(|marker_loaded_for| *marker_loaded_for == Some(instance)),
+            Preparation::AwaitMarker => self.marker_loaded_for.try_lock().is_ok(),
         }
     }
 
@@ -81,17 +82,17 @@ impl VoterConnection {
             Preparation::None => {}
             Preparation::CheckMarker => {
                 return Ok(!may_be_unused
-                    || self.naming.may_have_moved()
+                    || self.primary_info.may_have_moved()
                     || self.has_cached_quorate_script().await?);
             }
             Preparation::LoadMarker(instance) => {
-                let mut marked = self.marked.lock().await;
-                if *marked != Some(instance) {
+                let mut marker_loaded_for = self.marker_loaded_for.lock().await;
+                if *marker_loaded_for != Some(instance) {
                     self.load(&MARKER).await?;
-                    *marked = Some(instance);
+                    *marker_loaded_for = Some(instance);
                 }
             }
-            Preparation::AwaitMarker => drop(self.marked.lock().await),
+            Preparation::AwaitMarker => drop(self.marker_loaded_for.lock().await),
         }
         Ok(false)
     }

@@ -28,7 +28,7 @@ impl VoterConnection {
     /// Translates a key to its name on this server.
     pub(super) fn key<'a>(&self, key: &'a str, layout: KeyLayout) -> Cow<'a, str> {
         match layout {
-            KeyLayout::Ordinary => self.naming.key(key),
+            KeyLayout::Ordinary => self.primary_info.key(key),
             KeyLayout::Sharded => with_shared_hash_tag(key),
         }
     }
@@ -38,7 +38,7 @@ impl VoterConnection {
     pub(super) fn detect_sharding(&self, reply: &Value) -> bool {
         let is_refused = matches!(reply, Value::ServerError(error) if is_cross_slot(error.code(), error.details().unwrap_or_default()));
         // In a Redis Cluster the key prefix is already the hash tag, so the sharded layout does not apply.
-        let is_sharded = is_refused && self.naming.key_prefix.is_none();
+        let is_sharded = is_refused && self.primary_info.key_prefix.is_none();
         self.is_sharded.fetch_or(is_sharded, Ordering::Relaxed);
         is_sharded
     }

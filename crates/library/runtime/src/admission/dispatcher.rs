@@ -122,7 +122,7 @@ impl Drop for Ticket {
     }
 }
 
-async fn dispatch(admission: Admission, queue: QueueId, head_changed: Arc<Notify>, mut alarm: DeadlineTimer) {
+async fn dispatch(admission: Admission, queue: QueueId, head_changed: Arc<Notify>, mut timer: DeadlineTimer) {
     let mut cpu_time = Stopwatch::default();
     loop {
         let used = cpu_time.lap();
@@ -142,7 +142,7 @@ async fn dispatch(admission: Admission, queue: QueueId, head_changed: Arc<Notify
             Step::Sleep(time) => {
                 let sleep = async |time| {
                     // Leases depend on this task, so it goes on even if the kernel refuses the exact timer.
-                    if alarm.wait(now.plus(time), now).await.is_err() {
+                    if timer.wait(now.plus(time), now).await.is_err() {
                         tokio::time::sleep(time).await;
                     }
                 };

@@ -172,9 +172,10 @@ impl<R: Clone> RenewalQueue<R> {
 
         // Shed (postponed) leaders get the rest of the batch, and a small share in any case.
         self.started += batch.run.len();
-        let room = (self.last_batch_size - batch.run.len()).max(self.started / RENEWALS_PER_SHED_LEADER);
+        let free_slots =
+            (self.last_batch_size - batch.run.len()).max(self.started / RENEWALS_PER_SHED_LEADER);
         self.started %= RENEWALS_PER_SHED_LEADER;
-        for (_, leader) in (0..room).map_while(|_| self.shed.pop_first()) {
+        for (_, leader) in (0..free_slots).map_while(|_| self.shed.pop_first()) {
             batch.late += 1;
             batch.run.push(leader);
         }

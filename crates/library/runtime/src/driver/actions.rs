@@ -91,7 +91,7 @@ impl<W: Work> Driver<W> {
                     // This poll became due together with a renewal or release, and would overtake candidates
                     // that wait for admission permits. Reuse the last reading instead. The core learns
                     // nothing new from that reading, and polls again once this candidate has a permit.
-                    None if self.leadership.has_lease() && self.admitted.would_overtake_waiters() => {
+                    None if self.leadership.has_lease() && self.admission_state.would_overtake_waiters() => {
                         self.in_flight
                             .known(voter)
                             .filter(|known| !self.core.needs_own_poll(voter, known))?
@@ -103,7 +103,9 @@ impl<W: Work> Driver<W> {
             }
             // This request to re-admit a voter only reports waiting time that another election has already reported, so skip
             // it. The voter would refuse the request, and the refusal would cause another poll.
-            Operation::Join { instance, floor: None, waited, .. } if self.admitted.is_process_busy() => {
+            Operation::Join { instance, floor: None, waited, .. }
+                if self.admission_state.is_process_busy() =>
+            {
                 let memory = self.in_flight.known(voter)?.memory;
                 (memory.instance == instance && memory.waited > waited)
                     .then_some(FollowUp::Skipped { id, at })

@@ -28,7 +28,7 @@ use crate::{Dependencies, ElectionError, ElectionSettings};
 /// The election's task, and its sources of events.
 pub(crate) struct EventLoop<W> {
     driver: Driver<W>,
-    alarm: DeadlineTimer,
+    timer: DeadlineTimer,
     inbox: InboxReader,
     notifications: Notifications,
     shutdown: CancellationToken,
@@ -64,7 +64,7 @@ impl<W: Work> EventLoop<W> {
         let filter = driver.poll_duty.filter.sibling();
         Ok(Box::new(Self {
             driver,
-            alarm: DeadlineTimer::new().map_err(ElectionError::Timer)?,
+            timer: DeadlineTimer::new().map_err(ElectionError::Timer)?,
             inbox,
             notifications: Notifications { queue: notifications, filter },
             shutdown,
@@ -73,7 +73,7 @@ impl<W: Work> EventLoop<W> {
 }
 
 pub(crate) async fn run<W: Work>(mut event_loop: Box<EventLoop<W>>) -> Result<(), ElectionError> {
-    let EventLoop { driver, alarm, inbox, notifications, shutdown } = &mut *event_loop;
+    let EventLoop { driver, timer, inbox, notifications, shutdown } = &mut *event_loop;
     // The desired state is applied before the first turn, so that a candidate that should only watch never campaigns.
     driver.begin(inbox.take_desired());
     driver.handle_resignations(inbox.take_resignations());
@@ -83,8 +83,8 @@ pub(crate) async fn run<W: Work>(mut event_loop: Box<EventLoop<W>>) -> Result<()
     let mut before_confirm = None;
     while let Some(next) = driver.next_wait(before_confirm.take()) {
         let NextWait { from, until, should_spin } = next;
-        let accepts_notifications = driver.admitted.accepts_notifications();
-        let accepts_shutdown = driver.shutdown.is_none() && driver.admitted.accepts_shutdown();
+        let accepts_notifications = driver.admission_state.accepts_notifications();
+        let accepts_shutdown = driver.shutdown.is_none() && driver.admission_state.accepts_shutdown();
         let spin_permit = should_spin.then(SpinPermit::new).flatten();
         let woken = tokio::select! {
             biased;
@@ -93,7 +93,7 @@ pub(crate) async fn run<W: Work>(mut event_loop: Box<EventLoop<W>>) -> Result<()
             reason = poll_fn(|context| driver.leadership.poll_work_stopped(context)) => WakeReason::WorkStopped(reason),
             () = &mut cancelled, if accepts_shutdown => WakeReason::Shutdown,
             () = driver.poll_duty.poll_needed() => WakeReason::Recheck,
-            due = driver.admitted.wait(alarm, &next), if spin_permit.is_none() => due.map_err(ElectionError::Timer)?,
+            due = driver.admission_state.wait(timer, &next), if spin_permit.is_none() => due.map_err(ElectionError::Timer)?,
             event = driver.queueing.next(), if accepts_notifications => WakeReason::Turn(event),
             notification = notifications.next(), if accepts_notifications => WakeReason::Notified(notification),
             // A task that spins needs no timer. Setting the kernel's timer takes as long as sending a request.

@@ -127,7 +127,7 @@ impl<W: Work> Driver<W> {
         self.handle_event(event);
         // Publish the wait estimate before the holder. A job on another thread gives up as soon as it sees a
         // holder, and needs the estimate to say when to retry.
-        if !(is_same_holder && self.waits.is_for_holder()) {
+        if !(is_same_holder && self.waits.is_waiting_for_holder()) {
             self.waits.publish(now.at, &self.core, &self.reporter);
         }
         self.publish_voter(now, completed);

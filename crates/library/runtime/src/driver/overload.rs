@@ -28,7 +28,7 @@ impl<W: Work> Driver<W> {
     /// Starts the protocol core, or postpones the start until the candidate has an admission permit.
     pub(super) fn begin(&mut self, desired: DesiredState) {
         if !self.take_permit(clock::now().at) {
-            return self.admitted.postpone(WakeReason::Desired(desired));
+            return self.admission_state.postpone(WakeReason::Desired(desired));
         }
         self.apply_desired(desired);
         self.handle_wake(clock::now(), WakeReason::Timer);
@@ -38,17 +38,19 @@ impl<W: Work> Driver<W> {
     /// Handles an event, or keeps it until the candidate has an admission permit.
     pub(super) fn handle_or_postpone(&mut self, mut now: Now, woken: WakeReason) {
         if let WakeReason::Responded(completed) = &woken {
-            self.admitted.record_sample(completed, self.core.settings().timing.voter_timeout);
+            self.admission_state.record_sample(completed, self.core.settings().timing.voter_timeout);
         }
         if self.can_wait(&woken, now.at) && !self.take_permit(now.at) {
-            self.admitted.postpone(woken);
+            self.admission_state.postpone(woken);
             return self.reporter.handle.record_heartbeat(now.at);
         }
-        if self.admitted.was_shed {
+        if self.admission_state.was_shed {
             self.cool_down_after_shedding(now.at);
             now = clock::now();
         }
-        let Some(permit_wait) = self.admitted.stop_waiting() else { return self.handle_wake(now, woken) };
+        let Some(permit_wait) = self.admission_state.stop_waiting() else {
+            return self.handle_wake(now, woken);
+        };
         if matches!(woken, WakeReason::Permitted) {
             let waited = now.at.leader_elapsed(permit_wait.since);
             self.debug_log.admitted(waited, self.leadership.is_leading(), &self.reporter);
@@ -60,10 +62,10 @@ impl<W: Work> Driver<W> {
 
     /// Asks for an admission permit. Returns `false` if the candidate has to wait for it.
     fn take_permit(&mut self, now: Moment) -> bool {
-        if let Some(admission) = self.admitted.request_permit(now) {
+        if let Some(admission) = self.admission_state.request_permit(now) {
             self.debug_log.permit_wait(admission, self.leadership.is_leading(), &self.reporter);
         }
-        !self.admitted.is_waiting_for_permit()
+        !self.admission_state.is_waiting_for_permit()
     }
 
     fn can_wait(&self, woken: &WakeReason, now: Moment) -> bool {
@@ -112,11 +114,11 @@ impl<W: Work> Driver<W> {
     /// While no quorum responds, the permit is kept until the requests time out. The silence may be due to this process's
     /// own load, and polls without a limit would keep that load up.
     pub(super) fn return_permit(&mut self) {
-        if !self.admitted.has_permit() || self.core.is_electing() || self.is_fresh_try_lock() {
+        if !self.admission_state.has_permit() || self.core.is_electing() || self.is_fresh_try_lock() {
             return;
         }
         if !self.core.list().for_leases().can_block_quorum(self.in_flight.pending_voters()) {
-            self.admitted.return_permit();
+            self.admission_state.return_permit();
         }
     }
 
@@ -129,22 +131,22 @@ impl<W: Work> Driver<W> {
         self.reporter.is_try_lock()
             && !self.leadership.is_leading()
             && self.is_campaigning()
-            && self.admitted.started().is_some_and(is_recent)
+            && self.admission_state.started().is_some_and(is_recent)
     }
 
     /// Lets a leader with running work wait for `until` in the renewal queue. Any other candidate waits on its own timer.
     pub(super) fn schedule_renewal(&mut self, until: Moment, now: Moment) {
-        self.admitted
+        self.admission_state
             .pacing
             .finish_if(|| !self.core.list().for_leases().can_block_quorum(self.in_flight.pending_voters()));
         match self.renewal_deadline(now) {
             Some(deadline) if until.is_before(deadline) => {
                 let due =
                     RenewalSchedule { at: until, deadline, renew_interval: self.timing().renew_interval };
-                self.admitted.queue_renewal(due, now);
-                self.admitted.recheck_at = self.watched_deadline(now);
+                self.admission_state.queue_renewal(due, now);
+                self.admission_state.recheck_at = self.watched_deadline(now);
             }
-            _ => self.admitted.pacing.cancel(),
+            _ => self.admission_state.pacing.cancel(),
         }
     }
 
@@ -185,15 +187,15 @@ impl<W: Work> Driver<W> {
         wait: &NextWait,
         inbox: &InboxReader,
     ) -> Option<WakeReason> {
-        let is_shed = self.admitted.pacing.is_shed();
+        let is_shed = self.admission_state.pacing.is_shed();
         let is_only_signal = matches!(woken, WakeReason::Desired(_) | WakeReason::Recheck);
         if is_shed && self.postpones_while_shed(&woken, wait) {
-            if !is_only_signal && let Some(shed) = &mut self.admitted.shed {
+            if !is_only_signal && let Some(shed) = &mut self.admission_state.shed {
                 shed.postponed.push(woken);
             }
             return None;
         }
-        if let Some(shed) = self.admitted.shed.take() {
+        if let Some(shed) = self.admission_state.shed.take() {
             // Apply the desired state and resignations first, so that the candidate does not lead a paused election.
             self.handle_owner_request(WakeReason::Desired(inbox.take_desired()), inbox.take_resignations());
             for postponed in shed.postponed {
@@ -223,8 +225,8 @@ impl<W: Work> Driver<W> {
             _ => !woken.is_confirm(),
         };
         let blocks_others = !self.in_flight.pending_voters().is_empty()
-            || self.admitted.has_permit()
-            || self.admitted.is_waiting_for_permit();
+            || self.admission_state.has_permit()
+            || self.admission_state.is_waiting_for_permit();
         if !can_wait || blocks_others {
             return false;
         }
@@ -238,8 +240,8 @@ impl<W: Work> Driver<W> {
                 postponed: Vec::new(),
             })
         };
-        let limit = self.admitted.shed.get_or_insert_with(begin).limit;
-        self.admitted.was_shed = true;
+        let limit = self.admission_state.shed.get_or_insert_with(begin).limit;
+        self.admission_state.was_shed = true;
         self.log_shedding(now.at);
 
         let handle = &self.reporter.handle;
@@ -252,7 +254,7 @@ impl<W: Work> Driver<W> {
         } else if self.poll_duty.has_to_poll() {
             return false;
         }
-        self.admitted.recheck_at = self.watched_deadline(now.at).or(Some(limit));
+        self.admission_state.recheck_at = self.watched_deadline(now.at).or(Some(limit));
         now.at.is_before(limit)
     }
 
@@ -269,11 +271,11 @@ impl<W: Work> Driver<W> {
     /// Winning the lease back would make another lease expire.
     fn cool_down_after_shedding(&mut self, now: Moment) {
         let renew_interval = self.timing().renew_interval;
-        let load = self.admitted.load();
+        let load = self.admission_state.load();
         if load.has_shed_since(now.minus(renew_interval)) {
             self.log_shedding(now);
         }
-        self.admitted.was_shed = load.renewal_delay.is_some();
+        self.admission_state.was_shed = load.renewal_delay.is_some();
         if load.renewal_delay > Some(renew_interval / 2)
             && self.reporter.handle.claim().is_none_or(|claim| claim.is_past_hard_deadline(now))
             && !self.core.is_electing()

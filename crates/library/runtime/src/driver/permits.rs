@@ -133,7 +133,7 @@ impl AdmissionState {
     /// turn to renew as well. Cancel safe.
     pub(super) async fn wait(
         &mut self,
-        alarm: &mut DeadlineTimer,
+        deadline_timer: &mut DeadlineTimer,
         next: &NextWait,
     ) -> io::Result<WakeReason> {
         let permit = OptionFuture::from(self.permit_wait.as_mut().map(|permit_wait| &mut permit_wait.permit));
@@ -154,7 +154,7 @@ impl AdmissionState {
                 self.was_shed = self.pacing.start();
                 Ok(WakeReason::Timer)
             }
-            Some(fired) = OptionFuture::from(timer.map(|(at, now)| alarm.wait(at, now))) => {
+            Some(fired) = OptionFuture::from(timer.map(|(at, now)| deadline_timer.wait(at, now))) => {
                 fired.map(|()| if is_paced { WakeReason::Recheck } else { WakeReason::Timer })
             }
         }

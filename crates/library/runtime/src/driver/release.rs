@@ -30,7 +30,7 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) struct PendingRelease {
     term: Term,
     ballot: Ballot,
-    asked: VoterSet,
+    sent_to: VoterSet,
     acknowledged_by: VoterSet,
     is_logged: bool,
     missed: Vec<MissedRelease>,
@@ -48,7 +48,7 @@ impl PendingRelease {
         Self {
             term,
             ballot,
-            asked: VoterSet::EMPTY,
+            sent_to: VoterSet::EMPTY,
             acknowledged_by: VoterSet::EMPTY,
             is_logged: false,
             missed: Vec::new(),
@@ -68,7 +68,7 @@ impl PendingRelease {
         if !matches!(request.operation, Operation::Release { ballot } if ballot == self.ballot) {
             return None;
         }
-        self.asked.insert(voter);
+        self.sent_to.insert(voter);
         if core.settings().policy.releases_all_at_once() {
             return None;
         }
@@ -79,7 +79,7 @@ impl PendingRelease {
                 && observation
                     .is_some_and(|shown| self.can_grant_after_release(&shown, granted.contains(other)))
         };
-        let others: VoterSet = self.asked.iter().filter(can_elect).collect();
+        let others: VoterSet = self.sent_to.iter().filter(can_elect).collect();
         core.list()
             .for_leases()
             .is_quorum(others.intersection(in_flight.voters_within(MAX_NEAR_ROUND_TRIP)))
@@ -101,7 +101,8 @@ impl PendingRelease {
     ) {
         // A voter that lost its data holds no lease, so it counts as released. A voter may be asked twice.
         let is_acknowledged = matches!(reply.response, VoterResponse::Released | VoterResponse::Amnesia);
-        if is_acknowledged && sent.ballot_to_release == Some(self.ballot) && self.asked.contains(sent.voter) {
+        if is_acknowledged && sent.ballot_to_release == Some(self.ballot) && self.sent_to.contains(sent.voter)
+        {
             self.acknowledged_by.insert(sent.voter);
         }
         if core.list().for_leases().is_quorum(self.acknowledged_by.intersection(granted)) {
@@ -123,7 +124,7 @@ impl PendingRelease {
     /// Waits until a quorum of voters no longer holds the ballot, for at most [`EXIT_TIMEOUT`].
     pub(super) fn wait_for_release_quorum(self, core: &Candidate) -> impl Future<Output = ()> + use<> {
         let list = core.list().for_leases();
-        let never_held = list.active_voters().without(self.asked);
+        let never_held = list.active_voters().without(self.sent_to);
         let mut free = self
             .acknowledged_by
             .with(never_held.iter().filter(|&voter| core.voter(voter).reachable).collect());
@@ -148,9 +149,9 @@ impl PendingRelease {
         if std::mem::replace(&mut self.is_logged, true) {
             return;
         }
-        let Self { term, asked, acknowledged_by, .. } = *self;
+        let Self { term, sent_to, acknowledged_by, .. } = *self;
         let election = reporter.election();
-        let silent = asked.without(acknowledged_by);
+        let silent = sent_to.without(acknowledged_by);
         if acknowledged_by.is_empty() {
             tracing::warn!(%election, term,
                 "no voter acknowledged the release: nobody can lead until the lease expires, or a repeat of the release succeeds");
@@ -160,7 +161,7 @@ impl PendingRelease {
             let silent: Vec<_> = silent.iter().map(|voter| reporter.voters.name(voter)).collect();
             tracing::warn!(%election, term, silent = silent.join(","),
                 "released at {} of {} voters: at the others the lease has to expire, unless a repeat of the release succeeds",
-                acknowledged_by.len(), asked.len());
+                acknowledged_by.len(), sent_to.len());
         }
     }
 

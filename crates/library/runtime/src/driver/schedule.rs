@@ -39,7 +39,7 @@ impl<W: Work> Driver<W> {
 
     /// Finishes the handling of the last event, and returns how to wait for the next. Returns `None` when the task is over.
     fn prepare_wait(&mut self) -> Option<NextWait> {
-        if !self.admitted.is_waiting_for_permit() {
+        if !self.admission_state.is_waiting_for_permit() {
             self.settle_release();
             self.update_lock_queue();
             self.return_permit();
@@ -63,13 +63,13 @@ impl<W: Work> Driver<W> {
     /// `before_confirm` is the previous wait, if the response to a renewal has ended it. A leader that skips
     /// its polls resumes that wait until the last such response has arrived.
     pub(super) fn next_wait(&mut self, before_confirm: Option<NextWait>) -> Option<NextWait> {
-        if let Some(wait) = self.admitted.wait_while_shed() {
+        if let Some(wait) = self.admission_state.wait_while_shed() {
             return Some(wait);
         }
         let Some(before) = before_confirm else { return self.prepare_wait() };
         let is_unchanged = self.poll_duty.is_asleep()
             && self.leadership.is_steady()
-            && !self.admitted.has_permit()
+            && !self.admission_state.has_permit()
             && self.in_flight.open(OperationKind::Confirm) > 0
             && self.core.next_renewal() == Some(before.until);
         if !is_unchanged {
@@ -175,7 +175,7 @@ impl<W: Work> Driver<W> {
         if self.poll_duty.is_shared_poller()
             && may_sleep
             && settled_until.is_none()
-            && self.admitted.load().renewal_delay.is_some()
+            && self.admission_state.load().renewal_delay.is_some()
         {
             return self.core.poll_timeout();
         }
@@ -189,7 +189,7 @@ impl<W: Work> Driver<W> {
     fn next_wake(&mut self, now: Moment) -> Moment {
         let next_step = self.next_step();
         let heartbeat = now.plus(self.timing().ttl / HEARTBEATS_PER_TTL);
-        if self.admitted.is_waiting_for_permit() {
+        if self.admission_state.is_waiting_for_permit() {
             return self.polls_can_wait_until(now).map_or(now, |due| due.earliest(heartbeat));
         }
         let claim = self.reporter.handle.claim();

@@ -39,7 +39,7 @@ impl WaitReport {
     }
 
     /// Whether the published wait is for another holder's lease.
-    pub(super) fn is_for_holder(&self) -> bool {
+    pub(super) fn is_waiting_for_holder(&self) -> bool {
         self.published_is_held == Some(true)
     }
 

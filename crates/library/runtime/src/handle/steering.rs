@@ -157,7 +157,7 @@ impl SteeringHandle {
 
     /// Whether `self` and `other` refer to the same candidate.
     #[must_use]
-    pub fn is(&self, other: &Self) -> bool {
+    pub fn is_same_candidate(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.shared, &other.shared)
     }
 

@@ -34,7 +34,7 @@ pub(super) struct ElectionSeries {
 /// The state of an election that is kept between two scrapes.
 #[derive(Default)]
 struct LastScrape {
-    named: Option<PerElectionSeries>,
+    per_election: Option<PerElectionSeries>,
     leaderless_since: Option<Moment>,
 }
 
@@ -84,9 +84,9 @@ impl ElectionSeries {
         for handle in elections {
             let name = &handle.candidate_info().election;
             let mut last_scrape = before.remove(name).unwrap_or_default();
-            if is_named && last_scrape.named.is_none() {
-                last_scrape.named = Some(PerElectionSeries::new(families, name)?);
-            } else if !is_named && last_scrape.named.take().is_some() {
+            if is_named && last_scrape.per_election.is_none() {
+                last_scrape.per_election = Some(PerElectionSeries::new(families, name)?);
+            } else if !is_named && last_scrape.per_election.take().is_some() {
                 PerElectionSeries::remove(families, name);
             }
             let term = handle.leader(now.at).map(|leader| leader.term);
@@ -99,13 +99,13 @@ impl ElectionSeries {
                 leaderless += 1;
                 longest_leaderless = longest_leaderless.max(now.at.observer_elapsed(since));
             }
-            if let Some(named) = &last_scrape.named {
-                named.read(handle, term, now.at);
-                named.observed_leader.set(bool_value(is_led));
+            if let Some(per_election) = &last_scrape.per_election {
+                per_election.read(handle, term, now.at);
+                per_election.observed_leader.set(bool_value(is_led));
             }
             self.last_scrape.insert(name.clone(), last_scrape);
         }
-        for (name, _) in before.iter().filter(|(_, last_scrape)| last_scrape.named.is_some()) {
+        for (name, _) in before.iter().filter(|(_, last_scrape)| last_scrape.per_election.is_some()) {
             PerElectionSeries::remove(families, name);
         }
         self.size.set(count(elections.len()));

@@ -103,12 +103,12 @@ impl LocalCandidate {
         self.yields_to_proven = yields_to_proven;
     }
 
-    /// Updates the status, and returns whether it has changed. In a set, `is_away` means that the member has
+    /// Updates the status, and returns whether it has changed. In a set, `declines_share` means that the member has
     /// resigned, is stuck or is unhealthy, and `is_failing` that all its work keeps failing.
     pub(crate) fn refresh(
         &mut self,
         entries: &SteeringEntries,
-        is_away: bool,
+        declines_share: bool,
         is_failing: bool,
         now: Moment,
     ) -> bool {
@@ -116,7 +116,7 @@ impl LocalCandidate {
         let is_past_startup = now.observer_elapsed(self.started_at) >= STARTUP_GRACE_PERIOD;
         let unable = (self.is_withdrawn.then_some(Obstacle::Ending))
             .or_else(|| only.and_then(|entry| Obstacle::in_election(entry, is_past_startup, now)))
-            .or_else(|| is_away.then_some(Obstacle::WithdrawnFromSet))
+            .or_else(|| declines_share.then_some(Obstacle::WithdrawnFromSet))
             .or_else(|| is_failing.then_some(Obstacle::WorkFailed))
             // Checking the first election is enough, because all elections have the same voters.
             .or_else(|| self.global_obstacle(&entries.iter().next()?.handle, is_past_startup));
@@ -128,7 +128,7 @@ impl LocalCandidate {
         let is_settled =
             |after: Duration| self.able_since.is_some_and(|since| now.observer_elapsed(since) >= after);
         let wants_back = self.failback.is_some_and(is_settled) && !self.yields_to_proven;
-        self.wants_share = !(self.is_withdrawn || is_away || is_failing);
+        self.wants_share = !(self.is_withdrawn || declines_share || is_failing);
         // Publish the exit code here, because the history gets it only when the term has ended.
         let exit_code =
             only.and_then(|entry| entry.handle.work().run_result(entry.handle.term(now)?).exit_code);

@@ -57,7 +57,7 @@ enum FirstRead {
 
 impl RosterView {
     /// Whether the candidacy may assume that it knows all pauses: its first read is done or has timed out.
-    pub(super) fn is_informed(&self, now: Moment) -> bool {
+    pub(super) fn knows_pauses(&self, now: Moment) -> bool {
         match self.first_read {
             FirstRead::NotSent => false,
             FirstRead::AwaitedUntil(until) => until.is_at_or_before(now),
@@ -106,12 +106,12 @@ impl RosterView {
             change_log::full_roster(election);
         }
         directory.set_roster(self.roster.clone());
-        self.age = self.age.after_responses(read.is_informed && !read.candidates(index).is_empty());
-        if read.is_informed {
+        self.age = self.age.after_responses(read.has_quorum && !read.candidates(index).is_empty());
+        if read.has_quorum {
             self.first_read = FirstRead::Done;
         }
-        if std::mem::replace(&mut self.has_quorum, read.is_informed) != read.is_informed {
-            tracing::debug!(%election, quorum_responded = read.is_informed, "steering: asked for pauses and other candidates");
+        if std::mem::replace(&mut self.has_quorum, read.has_quorum) != read.has_quorum {
+            tracing::debug!(%election, quorum_responded = read.has_quorum, "steering: asked for pauses and other candidates");
         }
     }
 
@@ -141,11 +141,11 @@ mod tests {
         let limit = Duration::from_secs(2);
         let began = Moment::default();
         let mut view = RosterView::default();
-        assert!(!view.is_informed(began.plus(limit * 10)), "the limit counts from the request");
+        assert!(!view.knows_pauses(began.plus(limit * 10)), "the limit counts from the request");
         view.begin_read(began, limit);
         view.begin_read(began.plus(limit / 2), limit);
-        assert!(!view.is_informed(began.plus(limit / 2)));
-        assert!(view.is_informed(began.plus(limit)) && !view.has_read());
+        assert!(!view.knows_pauses(began.plus(limit / 2)));
+        assert!(view.knows_pauses(began.plus(limit)) && !view.has_read());
     }
 
     #[test]

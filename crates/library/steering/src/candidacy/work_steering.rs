@@ -57,7 +57,7 @@ pub(crate) struct VoterData<'a> {
     pub(crate) roster: &'a Roster,
     pub(crate) requests: &'a OperatorRequests,
     /// Whether a quorum of voters responded to the last read.
-    pub(crate) is_informed: bool,
+    pub(crate) has_quorum: bool,
 }
 
 impl WorkSteering {
@@ -94,15 +94,15 @@ impl WorkSteering {
         now: Moment,
     ) -> bool {
         let requested = notes.requests.switchover_elections(now);
-        let has_request = |entry: &SteeringEntry| requested.contains(election(entry));
+        let has_switchover = |entry: &SteeringEntry| requested.contains(election(entry));
         let own_work: Vec<_> =
-            entries.iter().filter_map(|entry| own_work(entry, has_request(entry), now)).collect();
+            entries.iter().filter_map(|entry| own_work(entry, has_switchover(entry), now)).collect();
         let before = me.revision_status();
-        if notes.is_informed && self.pending.is_none() {
+        if notes.has_quorum && self.pending.is_none() {
             let others =
                 entries.iter().filter(|entry| self.rollout.watches_leaders() && !entry.handle.holds(now));
             let other_elections: Vec<_> =
-                others.map(|entry| other_election(entry, has_request(entry), now)).collect();
+                others.map(|entry| other_election(entry, has_switchover(entry), now)).collect();
             entries.iter().for_each(|entry| self.collect_results(entry));
             let results = std::mem::take(&mut self.results);
             let requested_term = requested
@@ -295,7 +295,7 @@ fn election(entry: &SteeringEntry) -> &str {
     &entry.handle.candidate_info().election
 }
 
-fn own_work(entry: &SteeringEntry, has_request: bool, now: Moment) -> Option<OwnWork<'_>> {
+fn own_work(entry: &SteeringEntry, has_switchover: bool, now: Moment) -> Option<OwnWork<'_>> {
     let claim = entry.handle.claim().filter(|claim| claim.holds(now))?;
     let (state, state_for) = entry.handle.work_state_and_duration(now).unzip();
     Some(OwnWork {
@@ -306,18 +306,18 @@ fn own_work(entry: &SteeringEntry, has_request: bool, now: Moment) -> Option<Own
         state_for: state_for.unwrap_or_default(),
         ready_after: entry.handle.work().ready_at(claim.term).map(|at| at.observer_elapsed(claim.since)),
         is_switchover_target: entry.is_switchover_target(now),
-        has_request,
+        has_switchover,
     })
 }
 
-fn other_election(entry: &SteeringEntry, has_request: bool, now: Moment) -> OtherElection<'_> {
+fn other_election(entry: &SteeringEntry, has_switchover: bool, now: Moment) -> OtherElection<'_> {
     let handle = &entry.handle;
     OtherElection {
         election: election(entry),
         leader: handle.leader(now),
         led_for: handle.other_leader_observed_for(now),
         is_leader_late: handle.is_other_leader_late(),
-        is_closed: handle.is_paused() || handle.inert_reason().is_some(),
-        has_request,
+        is_paused_or_inert: handle.is_paused() || handle.inert_reason().is_some(),
+        has_switchover,
     }
 }

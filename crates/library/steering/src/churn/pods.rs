@@ -36,7 +36,7 @@ pub(crate) struct PodStarts {
     /// The starts, oldest first.
     starts: Vec<Start>,
     /// When the candidates were first and last read, as times since 1970.
-    watched: Option<(Duration, Duration)>,
+    read_period: Option<(Duration, Duration)>,
 }
 
 struct Start {
@@ -62,7 +62,7 @@ impl PodStarts {
         candidates: impl Iterator<Item = &'a CandidateStatus>,
         now: Duration,
     ) -> bool {
-        self.watched.get_or_insert((now, now)).1 = now;
+        self.read_period.get_or_insert((now, now)).1 = now;
         let known = self.starts.len();
         for candidate in candidates {
             let Some(PodNote { revision, started_ms }) = candidate.pod else { continue };
@@ -90,7 +90,7 @@ impl PodStarts {
 
     /// When the candidates were last read.
     pub(crate) fn read_at(&self) -> Duration {
-        self.watched.unwrap_or_default().1
+        self.read_period.unwrap_or_default().1
     }
 
     /// Whether later lists of candidates may change what [`Self::is_rollout`] says of `history[index]`.
@@ -134,7 +134,7 @@ impl PodStarts {
         // If the voters refuse to list the candidates, only the later leaders show a new revision.
         let has_new_leader =
             self.starts.is_empty() && later.iter().any(|one| one.revision != tenure.revision);
-        let (first_read, last_read) = self.watched?;
+        let (first_read, last_read) = self.read_period?;
         (first_read..=last_read).contains(&deadline).then_some(has_new_leader)
     }
 }

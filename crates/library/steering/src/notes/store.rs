@@ -59,7 +59,7 @@ impl NoteStore {
     }
 
     /// The voters that have not been retired.
-    pub(crate) fn asked(&self) -> impl Iterator<Item = (VoterIndex, &ScopedVoter)> {
+    pub(crate) fn active_voters(&self) -> impl Iterator<Item = (VoterIndex, &ScopedVoter)> {
         self.list().active_voters().iter().filter_map(|voter| Some((voter, self.voters.get(voter)?)))
     }
 
@@ -70,14 +70,15 @@ impl NoteStore {
     /// Whether a write has reached a quorum, given the voters at which it has `failed`.
     #[must_use]
     pub fn is_written(&self, failed: &[(String, VoterError)]) -> bool {
-        let stored = self.asked().filter(|(_, at)| failed.iter().all(|(name, _)| name != at.voter.name()));
+        let stored =
+            self.active_voters().filter(|(_, at)| failed.iter().all(|(name, _)| name != at.voter.name()));
         self.list().is_quorum(stored.map(|(voter, _)| voter).collect())
     }
 
     /// Subscribes `listener` to the key prefix's Pub/Sub notifications about changed notes. Notifications are
     /// dropped while its channel is full.
     pub(crate) fn listen(&self, listener: &mpsc::Sender<Box<Notification>>) {
-        for (_, scoped_voter) in self.asked() {
+        for (_, scoped_voter) in self.active_voters() {
             scoped_voter.voter.listen(&scoped_voter.scope.for_prefix(), listener.clone());
         }
     }
@@ -94,7 +95,8 @@ impl NoteStore {
         F: Future<Output = Result<T, VoterError>>,
         C: FromIterator<(VoterIndex, Result<T, VoterError>)>,
     {
-        let requests = self.asked().map(|(_, scoped_voter)| (scoped_voter, request(scoped_voter))).collect();
+        let requests =
+            self.active_voters().map(|(_, scoped_voter)| (scoped_voter, request(scoped_voter))).collect();
         // Retired voters come last, so leaving them out changes no index.
         ask_all(requests, Result::is_ok).await.into_iter().map(Result::flatten).enumerate().collect()
     }
@@ -128,7 +130,8 @@ impl NoteStore {
     ) -> Responses {
         let key = &key;
         let exchange = |voter| async move { (voter, self.exchange_at(voter, key, notes).await) };
-        let mut pending: FuturesUnordered<_> = self.asked().map(|(voter, _)| exchange(voter)).collect();
+        let mut pending: FuturesUnordered<_> =
+            self.active_voters().map(|(voter, _)| exchange(voter)).collect();
         let mut responses = Responses::default();
         while !self.is_quorum(&responses)
             && let Some((voter, response)) = pending.next().await
@@ -176,7 +179,7 @@ impl NoteStore {
             }
             (voter, lists)
         };
-        let reads = join_all(self.asked().filter(|(voter, _)| voters.contains(*voter)).map(at_voter));
+        let reads = join_all(self.active_voters().filter(|(voter, _)| voters.contains(*voter)).map(at_voter));
         let mut by_item = vec![Responses::default(); items.len()];
         for (voter, lists) in reads.await {
             if lists.len() < items.len() {

@@ -34,7 +34,7 @@ pub(crate) struct DecisionInputs<'a> {
     /// Whether the list of candidates is outdated, and a read that may refresh it is due or under way.
     pub(crate) awaits_roster: bool,
     /// Whether the candidacy may assume that it knows all pauses.
-    pub(crate) is_informed: bool,
+    pub(crate) knows_pauses: bool,
     /// The shortest delay before this candidate campaigns for a free election.
     pub(crate) min_defer: Duration,
     /// Whether some members of the set are missing from the list of candidates.
@@ -85,7 +85,7 @@ pub(super) struct Decision<'a> {
 #[derive(Clone, Copy)]
 pub(super) struct ResponsivePeers {
     /// A responsive candidate has a higher priority.
-    is_preferred: bool,
+    has_higher_priority: bool,
     /// A responsive candidate with a higher priority wants the lease back.
     wants_back: bool,
 }
@@ -98,8 +98,8 @@ impl Decision<'_> {
         pause: Option<&(Pause, Moment)>,
         switchover: Option<Switchover>,
     ) {
-        let DecisionInputs { now, is_informed, min_defer, yields_to_proven, .. } = *self.inputs;
-        if pause.is_none() && !is_informed {
+        let DecisionInputs { now, knows_pauses, min_defer, yields_to_proven, .. } = *self.inputs;
+        if pause.is_none() && !knows_pauses {
             return;
         }
         entry.update_switchover_target(switchover.as_ref(), &self.contenders, self.inputs);
@@ -128,7 +128,7 @@ impl Decision<'_> {
             is_paused: pause.is_some(),
             switchover: switchover.as_ref(),
             contenders: &self.contenders,
-            order: entry.order,
+            balance_action: entry.balance_action,
             leads,
             is_switchover_target: entry.is_switchover_target(now),
             may_fail_back: entry.failback_backoff.may_begin(now),
@@ -187,8 +187,8 @@ impl Decision<'_> {
         let inputs = self.inputs;
         if reason == HandoverReason::Failback {
             entry.propagation = None;
-            let ResponsivePeers { wants_back, is_preferred } = self.responsive();
-            let is_back = wants_back || is_preferred && entry.reserved_since.is_some();
+            let ResponsivePeers { wants_back, has_higher_priority } = self.responsive();
+            let is_back = wants_back || has_higher_priority && entry.reserved_since.is_some();
             return (!is_back).then_some(HandoverDelay::Failback);
         }
         if reason == HandoverReason::Balance {
@@ -235,7 +235,7 @@ impl Decision<'_> {
                 before.heartbeat(peer).is_some_and(|before| peer.has_responded_since(before))
             };
             ResponsivePeers {
-                is_preferred: self.contenders.preferred().any(has_responded),
+                has_higher_priority: self.contenders.preferred().any(has_responded),
                 wants_back: self.contenders.requesting_failback().any(has_responded),
             }
         })

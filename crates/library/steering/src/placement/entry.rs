@@ -23,7 +23,7 @@ pub(crate) struct SteeringEntry {
     pub(crate) handle: SteeringHandle,
     pub(crate) control: CandidateControl,
     /// The balancer's order for this election: campaign, watch or hand over.
-    pub(crate) order: BalanceAction,
+    pub(crate) balance_action: BalanceAction,
     /// Since when the balancer has seen no leader.
     pub(crate) leaderless_since: Option<Moment>,
     pub(super) propagation: Option<Arc<Propagation>>,
@@ -32,7 +32,7 @@ pub(crate) struct SteeringEntry {
     /// This candidate leaves a free election to a chosen or preferred candidate for a while.
     pub(super) defers: bool,
     /// The leadership that began by a switchover to this candidate: neither a priority nor the balance takes it back.
-    chosen: Option<Term>,
+    switchover_term: Option<Term>,
     /// Why the switchover to this candidate was requested; `None` for an operator's request.
     switchover_cause: Option<SwitchoverCause>,
     pub(super) failback_backoff: Backoff,
@@ -50,18 +50,18 @@ impl SteeringEntry {
         is_shared: bool,
         reserved_since: Option<Moment>,
     ) -> Self {
-        let order = if is_shared { BalanceAction::Watch } else { BalanceAction::Campaign };
+        let balance_action = if is_shared { BalanceAction::Watch } else { BalanceAction::Campaign };
         let failback_backoff = Backoff::default();
         Self {
             handle,
             control,
-            order,
+            balance_action,
             leaderless_since: None,
             propagation: None,
             propagates_pause: false,
             last_handover: None,
             defers: false,
-            chosen: None,
+            switchover_term: None,
             switchover_cause: None,
             failback_backoff,
             reserved_since,
@@ -72,7 +72,7 @@ impl SteeringEntry {
 
     /// Whether a switchover has chosen this candidate for its current term.
     pub(crate) fn is_switchover_target(&self, now: Moment) -> bool {
-        self.chosen.is_some() && self.chosen == self.handle.term(now)
+        self.switchover_term.is_some() && self.switchover_term == self.handle.term(now)
     }
 
     /// Ends the election's reservation for a higher-priority candidate once it has expired, or such a candidate leads.
@@ -95,7 +95,7 @@ impl SteeringEntry {
         if let Some(request) =
             switchover.filter(|request| request.to == inputs.me.id && Some(request.term) < leads)
         {
-            self.chosen = leads;
+            self.switchover_term = leads;
             self.switchover_cause = request.cause;
         }
         // Only an operator's switchover overrides priorities for the whole term. A switchover of unready work yields to a
@@ -104,10 +104,10 @@ impl SteeringEntry {
             None => false,
             Some(SwitchoverCause::Trial) => !inputs.keeps_trial,
             Some(SwitchoverCause::Unready) => {
-                self.order == BalanceAction::Campaign && contenders.has_preferred()
+                self.balance_action == BalanceAction::Campaign && contenders.has_preferred()
             }
         };
-        self.chosen.take_if(|_| is_choice_over);
+        self.switchover_term.take_if(|_| is_choice_over);
     }
 
     pub(super) fn has_handed_over(&self, term: Term) -> bool {

@@ -81,7 +81,7 @@ mod tests {
             roster: &before,
             is_roster_current: true,
             awaits_roster: false,
-            is_informed: true,
+            knows_pauses: true,
             min_defer: Duration::ZERO,
             has_unlisted_members: false,
             max_propagation,

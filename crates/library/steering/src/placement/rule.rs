@@ -100,7 +100,7 @@ pub(crate) struct PlacementInputs<'a> {
     pub(crate) switchover: Option<&'a Switchover>,
     pub(crate) contenders: &'a Contenders<'a>,
     /// The balancer's order; [`BalanceAction::Campaign`] if the elections are not balanced.
-    pub(crate) order: BalanceAction,
+    pub(crate) balance_action: BalanceAction,
     /// The term that this candidate leads.
     pub(crate) leads: Option<Term>,
     /// Whether this process has ever handed the election over.
@@ -160,7 +160,7 @@ pub(crate) fn decide_placement(view: &PlacementInputs<'_>) -> Placement {
         is_paused,
         switchover,
         contenders,
-        order,
+        balance_action,
         leads,
         has_handed_over,
         is_switchover_target,
@@ -174,7 +174,8 @@ pub(crate) fn decide_placement(view: &PlacementInputs<'_>) -> Placement {
         return Placement { defer: Duration::MAX, hand_over, reason: PlacementReason::Paused };
     }
     let for_proven = if yields_to_proven { ttl / UNPROVEN_DELAY_TTL_DIVISOR } else { Duration::ZERO };
-    let within_share = |defer| if order == BalanceAction::Watch { Duration::MAX } else { defer + for_proven };
+    let within_share =
+        |defer| if balance_action == BalanceAction::Watch { Duration::MAX } else { defer + for_proven };
     if let Some(Switchover { to, identity, term, cause, .. }) = switchover {
         if *to == contenders.me.id {
             return Placement {
@@ -213,10 +214,10 @@ pub(crate) fn decide_placement(view: &PlacementInputs<'_>) -> Placement {
     {
         Some(HandoverReason::Failback)
     } else {
-        (order == BalanceAction::HandOver).then_some(HandoverReason::Balance)
+        (balance_action == BalanceAction::HandOver).then_some(HandoverReason::Balance)
     };
     let defer = ttl / PRIORITY_DELAY_TTL_DIVISOR * contenders.levels + for_proven;
-    let (defer, reason) = match order {
+    let (defer, reason) = match balance_action {
         // An election that was handed over for balance must not be won again.
         BalanceAction::Watch | BalanceAction::HandOver => (Duration::MAX, PlacementReason::OutsideShare),
         BalanceAction::Campaign if contenders.has_preferred() => (defer, PlacementReason::LowerPriority),
@@ -246,7 +247,7 @@ mod tests {
         let is_paused = false;
         let is_switchover_target = false;
         let may_fail_back = true;
-        let order = BalanceAction::Campaign;
+        let balance_action = BalanceAction::Campaign;
         let view = PlacementInputs {
             is_reserved_for_preferred: false,
             has_handed_over: true,
@@ -255,7 +256,7 @@ mod tests {
             is_paused,
             switchover,
             contenders: &contenders,
-            order,
+            balance_action,
             leads: None,
             is_switchover_target,
             may_fail_back,
@@ -279,7 +280,7 @@ mod tests {
             placement_for(
                 &me,
                 &[&other],
-                |view| PlacementInputs { order: BalanceAction::Watch, ..view },
+                |view| PlacementInputs { balance_action: BalanceAction::Watch, ..view },
                 switchover,
             )
             .defer
@@ -295,7 +296,7 @@ mod tests {
                 &me,
                 &[&other],
                 |view| PlacementInputs {
-                    order: BalanceAction::HandOver,
+                    balance_action: BalanceAction::HandOver,
                     leads: Some(8),
                     is_switchover_target,
                     ..view

@@ -128,7 +128,7 @@ impl Ledger {
     }
 
     /// A copy of the ledger that has only these revisions.
-    pub(crate) fn only(&self, revisions: impl Iterator<Item = Digest>) -> Self {
+    pub(crate) fn restricted_to(&self, revisions: impl Iterator<Item = Digest>) -> Self {
         Self(revisions.map(|revision| (revision, self.get(revision))).collect())
     }
 }

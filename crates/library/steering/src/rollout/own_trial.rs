@@ -37,7 +37,7 @@ impl OwnTrial {
                 let is_settled = facts.now.observer_elapsed(*since) >= ttl;
                 // A stopping process has left its elections, so the lookup may find nothing.
                 let election = facts.other_elections.iter().find(|one| one.election == election);
-                if election.is_none_or(|one| is_settled && !one.has_request && one.leader.is_some()) {
+                if election.is_none_or(|one| is_settled && !one.has_switchover && one.leader.is_some()) {
                     *self = Self::Idle;
                     return true;
                 }

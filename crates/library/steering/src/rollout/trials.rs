@@ -366,7 +366,7 @@ impl Trials {
     }
 
     fn eligibility(&self, election: &OtherElection<'_>, facts: &Facts<'_>) -> TrialEligibility {
-        if election.is_closed {
+        if election.is_paused_or_inert {
             return TrialEligibility::Closed;
         }
         let Some(leader) = &election.leader else { return TrialEligibility::Unknown };
@@ -430,7 +430,7 @@ impl Trials {
                     || one.revision.as_ref().is_some_and(|note| note.awaits_trial))
         };
         let is_under_way = self.own_trial.is_awaited()
-            || facts.other_elections.iter().any(|election| election.has_request)
+            || facts.other_elections.iter().any(|election| election.has_switchover)
             || facts.others.iter().any(is_trying);
         self.wants_trial_since.is_some() || is_under_way && self.report().cause.is_none()
     }
@@ -494,7 +494,10 @@ impl Trials {
             (self.standing == RevisionStanding::Trial, "this revision leads already"),
             (facts.me.unable.is_some(), "this candidate is unable to lead"),
             (must_back_off, "the last attempt was too recent"),
-            (facts.other_elections.iter().any(|election| election.has_request), "a switchover is under way"),
+            (
+                facts.other_elections.iter().any(|election| election.has_switchover),
+                "a switchover is under way",
+            ),
             (
                 self.has_slots && eligibilities.contains(&TrialEligibility::Unknown),
                 "a free slot is won by an ordinary election",

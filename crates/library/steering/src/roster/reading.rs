@@ -52,7 +52,7 @@ pub(crate) struct NotesRead {
     /// The voters that have returned their operator requests, or have denied this user permission.
     responded: Vec<usize>,
     /// The voters in `responded` are a quorum.
-    pub(crate) is_informed: bool,
+    pub(crate) has_quorum: bool,
     /// The request to a voter was split, so a candidate list may be missing, or older than `requests`.
     pub(crate) is_split: bool,
 }
@@ -76,7 +76,7 @@ impl ReadInFlight {
     pub(crate) fn start(store: &NoteStore, announcements: Vec<Announcement>) -> Self {
         let lists = announcements.iter().map(|_| Responses::default()).collect();
         let announcements: Arc<[Announcement]> = announcements.into();
-        let responses = store.asked().map(|(number, scoped_voter)| {
+        let responses = store.active_voters().map(|(number, scoped_voter)| {
             let request = Request {
                 voter: scoped_voter.voter.clone(),
                 requests_key: requests_key(&scoped_voter.scope),
@@ -96,7 +96,7 @@ impl ReadInFlight {
 
     /// Waits until a quorum of voters has responded, or all others have timed out. Returns the responses so far.
     pub(crate) async fn quorum(&mut self) -> &NotesRead {
-        self.until(|read| read.is_informed).await
+        self.until(|read| read.has_quorum).await
     }
 
     /// Waits until all voters have responded or timed out.
@@ -107,7 +107,7 @@ impl ReadInFlight {
     async fn until(&mut self, is_enough: fn(&NotesRead) -> bool) -> &NotesRead {
         while !is_enough(&self.read) {
             let Some((voter, response)) = self.responses.next().await else {
-                self.read.is_informed = self.store.list().is_quorum(self.read.responded());
+                self.read.has_quorum = self.store.list().is_quorum(self.read.responded());
                 break;
             };
             self.read.add(voter, response);
@@ -115,7 +115,7 @@ impl ReadInFlight {
             let list = self.store.list();
             let is_former = list.version().stage == ListStage::Former;
             let strictest = if is_former { list.at(list.version().next()) } else { list };
-            self.read.is_informed = strictest.is_quorum(self.read.responded());
+            self.read.has_quorum = strictest.is_quorum(self.read.responded());
         }
         &self.read
     }

@@ -102,7 +102,7 @@ impl RosterStore {
         let at = async |scoped_voter: &ScopedVoter| {
             scoped_voter.voter.members(&scoped_voter.scope, &self.set, Some(note), self.notes.timeout()).await
         };
-        join_all(self.notes.asked().map(|(_, scoped_voter)| at(scoped_voter)))
+        join_all(self.notes.active_voters().map(|(_, scoped_voter)| at(scoped_voter)))
             .await
             .into_iter()
             .enumerate()

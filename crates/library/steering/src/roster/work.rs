@@ -27,7 +27,7 @@ pub(crate) struct OwnWork<'a> {
     /// A switchover has chosen this candidate, so an operator may be waiting for the work to get ready.
     pub(crate) is_switchover_target: bool,
     /// A switchover of this election is under way.
-    pub(crate) has_request: bool,
+    pub(crate) has_switchover: bool,
 }
 
 impl OwnWork<'_> {
@@ -116,7 +116,7 @@ mod tests {
             state_for: Duration::ZERO,
             ready_after: None,
             is_switchover_target: false,
-            has_request: false,
+            has_switchover: false,
         }
     }
 

@@ -30,7 +30,7 @@ pub(super) struct Candidacies {
     reads: DueQueue,
     checks: DueQueue,
     /// How many candidacies are recorded in [`Bucket::Singles`].
-    singles: usize,
+    single_election_count: usize,
     ticks: u64,
 }
 
@@ -62,7 +62,7 @@ impl Candidacies {
             log: ChangeLog::default(),
             reads: DueQueue::default(),
             checks: DueQueue::default(),
-            singles: 0,
+            single_election_count: 0,
             ticks: 0,
         }
     }
@@ -73,8 +73,8 @@ impl Candidacies {
 
     pub(super) fn add(&mut self, id: CandidacyId, steering: Box<Steering>) {
         let now = uptime(clock::now().at);
-        let is_in_singles = !steering.is_election_set() && self.singles < MAX_NOTES;
-        self.singles += usize::from(is_in_singles);
+        let is_in_singles = !steering.is_election_set() && self.single_election_count < MAX_NOTES;
+        self.single_election_count += usize::from(is_in_singles);
         let read = ReadState::Idle(now);
         self.entries.insert(id, Entry { steering, read, checked: now, needs_decision: false, is_in_singles });
         self.reads.add(id, now);
@@ -82,7 +82,7 @@ impl Candidacies {
 
     pub(super) fn remove(&mut self, id: CandidacyId) -> Option<Steering> {
         let entry = self.entries.remove(&id)?;
-        self.singles -= usize::from(entry.is_in_singles);
+        self.single_election_count -= usize::from(entry.is_in_singles);
         self.reads.remove(id);
         self.checks.remove(id);
         Some(*entry.steering)

@@ -37,7 +37,7 @@ impl LeaderFixture {
             );
             handles.push(handle);
         }
-        entries.iter_mut().for_each(|entry| entry.order = BalanceAction::HandOver);
+        entries.iter_mut().for_each(|entry| entry.balance_action = BalanceAction::HandOver);
         Self { elected, handles, entries, requests: KnownRequests::default() }
     }
 
@@ -55,7 +55,7 @@ impl LeaderFixture {
             roster: &Roster::default(),
             is_roster_current: true,
             awaits_roster: false,
-            is_informed: true,
+            knows_pauses: true,
             min_defer: Duration::ZERO,
             has_unlisted_members: false,
             max_propagation: Duration::ZERO,

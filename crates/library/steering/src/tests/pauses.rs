@@ -143,7 +143,7 @@ impl LeaderFixture {
             roster: &roster,
             is_roster_current: self.is_roster_current,
             awaits_roster: false,
-            is_informed: true,
+            knows_pauses: true,
             min_defer: Duration::ZERO,
             has_unlisted_members: self.has_unlisted_members,
             max_propagation: MIN_PROPAGATION * Self::MAX_PROPAGATION,

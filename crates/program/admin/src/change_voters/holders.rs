@@ -32,9 +32,9 @@ const NEW_HOLDER_GRACE_PERIOD: Duration = Duration::from_millis(500);
 
 pub(super) struct HolderTracker {
     /// The configured election names, which are polled even if the Redis user may not list names.
-    configured: BTreeSet<String>,
+    configured_elections: BTreeSet<String>,
     /// Holders without both voter lists, each with an election or lock that it held and the time when it was last seen.
-    outdated: BTreeMap<String, (String, Moment)>,
+    outdated_holders: BTreeMap<String, (String, Moment)>,
     /// Holders whose lease is not yet at a majority of the new voters, and the time from which each holder blocks the change.
     without_new_majority: HashMap<Ballot, Moment>,
     /// How many consecutive polls have found no obstacle at the voters.
@@ -51,10 +51,10 @@ struct Holder {
 impl HolderTracker {
     pub(super) fn new(config: &Config) -> Self {
         let of_set = config.election_set.iter().flat_map(|set| set.names.iter().cloned());
-        let configured = of_set.chain(config.named_election().map(str::to_owned)).collect();
+        let configured_elections = of_set.chain(config.named_election().map(str::to_owned)).collect();
         Self {
-            configured,
-            outdated: BTreeMap::new(),
+            configured_elections,
+            outdated_holders: BTreeMap::new(),
             without_new_majority: HashMap::new(),
             ready_polls: 0,
             count: 0,
@@ -76,7 +76,7 @@ impl HolderTracker {
             let holder =
                 holder_name(who.identity.as_deref(), [who.cluster.as_deref(), who.address.as_deref()]);
             if who.lists.as_deref() != Some(client.lists.text()) {
-                self.outdated.insert(holder, (name, now));
+                self.outdated_holders.insert(holder, (name, now));
             } else if !list.at(list.version().next()).is_quorum(voters) {
                 let from = before.get(&ballot).copied().unwrap_or(blocks_from);
                 self.without_new_majority.insert(ballot, from);
@@ -86,14 +86,14 @@ impl HolderTracker {
                 }
             }
         }
-        self.outdated.retain(|_, (_, seen)| now.observer_elapsed(*seen) < OUTDATED_HOLDER_RETENTION);
-        let outdated =
-            self.outdated.iter().map(|(holder, (name, _))| text::outdated_holder_wait(holder, name));
+        self.outdated_holders.retain(|_, (_, seen)| now.observer_elapsed(*seen) < OUTDATED_HOLDER_RETENTION);
+        let outdated_holders =
+            self.outdated_holders.iter().map(|(holder, (name, _))| text::outdated_holder_wait(holder, name));
         let without_new_majority = without_new_majority
             .iter()
             .map(|(holder, name)| text::missing_majority_wait(client, holder, name));
         let unread = unread.without(client.blocked_by(ChangeObstacle::Silent)).iter();
-        outdated
+        outdated_holders
             .chain(without_new_majority)
             .chain(unread.map(|voter| text::incomplete_poll_wait(client, voter)))
             .collect()
@@ -113,7 +113,8 @@ impl HolderTracker {
     async fn read(&self, client: &ChangeClient) -> (HashMap<Ballot, Holder>, VoterSet) {
         let records = client.surveys().flat_map(|(_, survey)| survey.records());
         let held = records.filter(|(_, record)| !record.is_released).map(|(name, _)| name);
-        let names: BTreeSet<&str> = held.chain(self.configured.iter().map(String::as_str)).collect();
+        let names: BTreeSet<&str> =
+            held.chain(self.configured_elections.iter().map(String::as_str)).collect();
         let names: Vec<&str> = names.into_iter().collect();
         let polled_voters = client.list().all().without(client.gone).iter();
         let replies =

@@ -231,13 +231,13 @@ fn find_duplicate_voter<'a>(
         "one is a copy or a replica of the other, so they are not independent",
         "replace one of them with a new, empty server",
     );
-    other(owner_in_cluster, cluster)
+    other(owning_cluster_node_id, cluster)
         .or_else(|| other(|voter| voter.info_field("run_id"), server))
         .or_else(|| other(|voter| voter.info_field("master_replid"), history))
 }
 
 /// The ID of the Redis Cluster node that owns the keys.
-fn owner_in_cluster(voter: &ExaminedVoter) -> Option<&str> {
+fn owning_cluster_node_id(voter: &ExaminedVoter) -> Option<&str> {
     let survey = voter.group.as_ref().filter(|survey| survey.group.primary_name.is_none())?;
     Some(&survey.verdict.as_ref().ok()?.witness_report.primary.server)
 }

@@ -41,7 +41,7 @@ pub(crate) struct ExaminedVoter {
     /// The median round-trip time of [`ROUND_TRIP_SAMPLES`] polls.
     pub(crate) round_trip: Option<Duration>,
     /// How long the look-up of the voter's host name took.
-    pub(crate) look_up: Duration,
+    pub(crate) dns_lookup: Duration,
     pub(crate) username: String,
     /// The key prefix with its colon.
     pub(crate) prefix: String,
@@ -114,7 +114,7 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<ExaminedVoter> {
                 group,
                 poll,
                 round_trip,
-                look_up: connecting.look_up,
+                dns_lookup: connecting.dns_lookup,
                 username,
                 prefix,
             }

@@ -12,12 +12,12 @@ use super::finding::{Findings, Topic};
 use super::{access, address, certificates, witnesses};
 
 /// A release series, such as 7.0.
-type Series = (u32, u32);
+type ReleaseSeries = (u32, u32);
 
 /// The oldest Redis series that has all features that Quorate needs.
-const MIN_SERIES: Series = (6, 2);
+const MIN_SERIES: ReleaseSeries = (6, 2);
 /// The oldest and the newest series that the tests run against; docs/operate/redis.md names the series in between.
-const TESTED_SERIES: [(&str, RangeInclusive<Series>); 2] =
+const TESTED_SERIES: [(&str, RangeInclusive<ReleaseSeries>); 2] =
     [("Redis", MIN_SERIES..=(8, 8)), ("Valkey", (8, 1)..=(9, 1))];
 /// The clock offset above which a voter gets a warning. NTP keeps offsets well below this.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(1);
@@ -98,13 +98,13 @@ pub(super) fn product_and_version(voter: &ExaminedVoter) -> Option<String> {
 }
 
 /// Parses a text such as `Redis 7.0.15` into the product and the series (7, 0).
-fn parse_series(server: &str) -> Option<(&str, Series)> {
+fn parse_series(server: &str) -> Option<(&str, ReleaseSeries)> {
     let (product, version) = server.split_once(' ')?;
     let mut numbers = version.split('.').map_while(|number| number.parse().ok());
     Some((product, (numbers.next()?, numbers.next()?)))
 }
 
-fn is_tested(product: &str, series: Series) -> bool {
+fn is_tested(product: &str, series: ReleaseSeries) -> bool {
     TESTED_SERIES.iter().any(|(tested, all)| *tested == product && all.contains(&series))
 }
 
@@ -214,10 +214,10 @@ fn check_latency(
         ),
         _ => {}
     }
-    if voter.look_up > timeout {
+    if voter.dns_lookup > timeout {
         findings.warning(
             Topic::Connection,
-            format!("the name service took {} to find the host", format_milliseconds(voter.look_up)),
+            format!("the name service took {} to find the host", format_milliseconds(voter.dns_lookup)),
             "every new connection waits for it, and the voter does not vote meanwhile",
             "check the name service of this host, or give the voter's address in place of its name",
         );

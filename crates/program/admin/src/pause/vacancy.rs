@@ -19,14 +19,14 @@ pub(super) type PollTime = Range<Moment>;
 pub(super) struct VacancyTracker {
     ttl: Duration,
     /// For each voter whose data is missing or too young, when it was first seen in that state.
-    first_seen_young: BTreeMap<VoterIndex, Moment>,
+    incomplete_data_since: BTreeMap<VoterIndex, Moment>,
     /// For each unreleased lease at each voter: the version of its record, and when that version was first seen.
     held: BTreeMap<(String, VoterIndex), (RecordVersion, Moment)>,
 }
 
 impl VacancyTracker {
     pub(super) fn new(ttl: Duration) -> Self {
-        Self { ttl, first_seen_young: BTreeMap::new(), held: BTreeMap::new() }
+        Self { ttl, incomplete_data_since: BTreeMap::new(), held: BTreeMap::new() }
     }
 
     pub(super) fn is_free(&mut self, report: &Report, polled: &PollTime) -> bool {
@@ -63,10 +63,12 @@ impl VacancyTracker {
         let is_young = |voter: VoterIndex| {
             report.voter[voter].memory.is_none_or(|memory| memory.age_ms < whole_ms(needed_age(voter)))
         };
-        self.first_seen_young.retain(|&voter, _| report.answering.contains(voter) && is_young(voter));
+        self.incomplete_data_since.retain(|&voter, _| report.answering.contains(voter) && is_young(voter));
         let is_complete = |&voter: &VoterIndex| {
             !is_young(voter)
-                || polled.start.observer_elapsed(*self.first_seen_young.entry(voter).or_insert(polled.end))
+                || polled
+                    .start
+                    .observer_elapsed(*self.incomplete_data_since.entry(voter).or_insert(polled.end))
                     >= needed_age(voter)
         };
         report.answering.iter().filter(is_complete).collect()

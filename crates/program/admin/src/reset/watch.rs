@@ -12,7 +12,7 @@ use super::plan::Plan;
 use super::survey::{ResetClient, SurveyResponse};
 
 /// How many request timeouts a reset waits for a voter that has stopped responding, after the planned wait is over.
-const GRACE_TIMEOUTS: u32 = 4;
+const SILENT_VOTER_GRACE_TIMEOUTS: u32 = 4;
 
 /// Returns when every voter that was read for the plan has shown the same data for the plan's wait, beginning with
 /// `first`.
@@ -59,7 +59,7 @@ pub(super) async fn verify_data_unchanged(
         if waiting.is_empty() {
             return Ok(());
         }
-        let longest = plan.wait + client.timeout() * GRACE_TIMEOUTS;
+        let longest = plan.wait + client.timeout() * SILENT_VOTER_GRACE_TIMEOUTS;
         if let Some(silent) = waiting
             .iter()
             .find(|before| quorate_host::clock::now().at.observer_elapsed(before.received) >= longest)

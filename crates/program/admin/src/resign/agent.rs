@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 use url::form_urlencoded;
 
 use super::error::ResignError;
-use super::status::AgentStatus;
+use super::status::CandidateStatus;
 use crate::wording::format_error_chain;
 
 /// The timeout of `/resign`. Exceeds the time after which a candidate responds that its work is still stopping.
@@ -43,18 +43,18 @@ pub(super) enum ResignOutcome {
 }
 
 #[derive(Clone)]
-pub(super) struct Agent {
+pub(super) struct CandidateClient {
     pub(super) address: String,
     token: Option<HeaderValue>,
 }
 
-struct AgentResponse {
+struct CandidateResponse {
     code: StatusCode,
     term: Option<u64>,
     body: String,
 }
 
-impl Agent {
+impl CandidateClient {
     /// `bearer` is the value of the `Authorization` header.
     pub(super) fn new(address: String, bearer: Option<HeaderValue>) -> Self {
         Self { address, token: bearer }
@@ -76,7 +76,7 @@ impl Agent {
             path.push_str("&election=");
             path.extend(form_urlencoded::byte_serialize(name.as_bytes()));
         }
-        let AgentResponse { code, term, body } =
+        let CandidateResponse { code, term, body } =
             self.send_request(Method::POST, &path, RESIGN_TIMEOUT).await?;
         let outcome = match code {
             StatusCode::OK => ResignOutcome::Done,
@@ -95,9 +95,11 @@ impl Agent {
     /// # Errors
     ///
     /// If there is no response, or the response is not a candidate's status.
-    pub(super) async fn status(&self) -> Result<AgentStatus, ResignError> {
-        let AgentResponse { body, .. } = self.send_request(Method::GET, "/status", STATUS_TIMEOUT).await?;
-        AgentStatus::parse(&body).ok_or_else(|| ResignError::NotAnAgent { address: self.address.clone() })
+    pub(super) async fn status(&self) -> Result<CandidateStatus, ResignError> {
+        let CandidateResponse { body, .. } =
+            self.send_request(Method::GET, "/status", STATUS_TIMEOUT).await?;
+        CandidateStatus::parse(&body)
+            .ok_or_else(|| ResignError::NotACandidate { address: self.address.clone() })
     }
 
     /// Whether the candidate's process has exited or never ran. A suspended process still accepts connections.
@@ -114,7 +116,7 @@ impl Agent {
         method: Method,
         path: &str,
         limit: Duration,
-    ) -> Result<AgentResponse, ResignError> {
+    ) -> Result<CandidateResponse, ResignError> {
         let result = tokio::time::timeout(limit, self.connect_and_send(method, path)).await;
         let cause = match result {
             Ok(Ok(response)) => return Ok(response),
@@ -128,7 +130,7 @@ impl Agent {
         &self,
         method: Method,
         path: &str,
-    ) -> Result<AgentResponse, Box<dyn Error + Send + Sync>> {
+    ) -> Result<CandidateResponse, Box<dyn Error + Send + Sync>> {
         let connecting = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(&self.address));
         let stream = connecting.await.map_err(|elapsed| format!("no connection in time: {elapsed}"))??;
         let mut request = Request::builder().method(method).uri(path).header(HOST, &self.address);
@@ -139,6 +141,6 @@ impl Agent {
         let code = response.status();
         let term = response.headers().get("quorate-term").and_then(|term| term.to_str().ok()?.parse().ok());
         let body = to_bytes(Body::new(response.into_body()), MAX_BODY_BYTES).await?;
-        Ok(AgentResponse { code, term, body: String::from_utf8_lossy(&body).into_owned() })
+        Ok(CandidateResponse { code, term, body: String::from_utf8_lossy(&body).into_owned() })
     }
 }

@@ -44,7 +44,7 @@ pub enum ResignError {
     Unreachable { address: String, cause: String },
     /// The response to `/status` does not come from a candidate.
     #[error("the server at {address} is not a quorate process")]
-    NotAnAgent { address: String },
+    NotACandidate { address: String },
     /// The response to `/resign` does not come from a candidate.
     #[error(
         "the server at {address} is not a quorate process that can resign (HTTP {code}); give the --address of one"
@@ -60,7 +60,7 @@ pub enum ResignError {
         "the process at {address} has the election {elections} and the identity {identity}, not the {criteria}, so it was not asked to resign; start the \
          right one, or give its --address, which its log has in the line \"listening\". --all asks every quorate process on this host"
     )]
-    AgentMismatch { address: String, elections: String, identity: String, criteria: String },
+    CandidateMismatch { address: String, elections: String, identity: String, criteria: String },
     /// The candidate lacks one of the named elections.
     #[error(
         "the process at {address} takes no part in the election {election}, so it was not asked to resign"
@@ -72,12 +72,12 @@ pub enum ResignError {
         agents.join(", "),
         if *is_one_election { "--address" } else { "--election or --address" }
     )]
-    SeveralAgents { agents: Vec<String>, is_one_election: bool },
+    SeveralCandidates { agents: Vec<String>, is_one_election: bool },
     /// The kernel's list of sockets cannot be read.
     #[error(
         "cannot list the quorate processes on this host: {SOCKET_TABLE}: {0}; mount /proc, or give each --address"
     )]
-    AgentDiscovery(#[source] io::Error),
+    CandidateDiscovery(#[source] io::Error),
     /// The candidate does not accept the request.
     #[error("{address} refuses: {explanation}")]
     Refused { address: String, explanation: String },

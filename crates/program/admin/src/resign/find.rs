@@ -7,19 +7,19 @@ use futures_util::future::join_all;
 use quorate_http::agent_discovery::{self, PortChoice};
 use quorate_runtime::printable;
 
-use super::agent::Agent;
+use super::agent::CandidateClient;
 use super::error::ResignError;
-use super::status::AgentStatus;
-use super::target::{AgentFilter, ResignTarget};
+use super::status::CandidateStatus;
+use super::target::{CandidateFilter, ResignTarget};
 use crate::wording::abbreviate_names;
 
-pub(super) struct FoundAgent {
-    pub(super) agent: Agent,
+pub(super) struct FoundCandidate {
+    pub(super) agent: CandidateClient,
     /// The candidate's response to `/status`.
-    pub(super) status: AgentStatus,
+    pub(super) status: CandidateStatus,
 }
 
-impl FoundAgent {
+impl FoundCandidate {
     /// The candidate's elections and address, for messages.
     pub(super) fn label(&self) -> String {
         let elections = Some(format_election_names(&self.status)).filter(|names| !names.is_empty());
@@ -27,8 +27,8 @@ impl FoundAgent {
     }
 }
 
-impl AgentFilter {
-    fn accepts(&self, status: &AgentStatus) -> bool {
+impl CandidateFilter {
+    fn accepts(&self, status: &CandidateStatus) -> bool {
         let takes_part =
             self.elections.is_empty() || status.names().any(|name| self.elections.contains(name));
         let has_identity = |criteria: &String| status.identity == *criteria;
@@ -39,7 +39,7 @@ impl AgentFilter {
 /// # Errors
 ///
 /// If no candidate matches the target, or more than one does.
-pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<FoundAgent, ResignError> {
+pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<FoundCandidate, ResignError> {
     let ResignTarget { agent, criteria, named_elections, may_use_fallback_port } = target;
     let expected = identify(agent, &criteria).await;
     let mut others = Vec::new();
@@ -65,47 +65,52 @@ pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<F
 }
 
 /// Returns the candidates of this host that advertise their address and match `criteria`.
-async fn discover(choice: PortChoice, criteria: &AgentFilter) -> Vec<FoundAgent> {
+async fn discover(choice: PortChoice, criteria: &CandidateFilter) -> Vec<FoundCandidate> {
     let addresses = agent_discovery::agents(choice).unwrap_or_default();
     // Send the token only to the configured address, because any process can advertise an address.
-    let requests = addresses.iter().map(|address| identify(Agent::new(address.to_string(), None), criteria));
+    let requests =
+        addresses.iter().map(|address| identify(CandidateClient::new(address.to_string(), None), criteria));
     join_all(requests).await.into_iter().flatten().collect()
 }
 
 /// Reads the status of a candidate, and fails unless the candidate matches `criteria`.
-async fn identify(agent: Agent, criteria: &AgentFilter) -> Result<FoundAgent, ResignError> {
+async fn identify(agent: CandidateClient, criteria: &CandidateFilter) -> Result<FoundCandidate, ResignError> {
     let status = agent.status().await?;
     if criteria.accepts(&status) {
-        Ok(FoundAgent { agent, status })
+        Ok(FoundCandidate { agent, status })
     } else {
         Err(mismatch_error(agent, &status, criteria))
     }
 }
 
 /// Picks the candidate to ask: the only one found, or with `prefers_leader` the only leader, if all take part in the same election.
-fn choose(mut found: Vec<FoundAgent>, prefers_leader: bool) -> Result<FoundAgent, ResignError> {
+fn choose(mut found: Vec<FoundCandidate>, prefers_leader: bool) -> Result<FoundCandidate, ResignError> {
     let is_one_election = found
         .iter()
         .all(|other| format_election_names(&other.status) == format_election_names(&found[0].status));
-    let leads = |found: &FoundAgent| found.status.term.is_some();
+    let leads = |found: &FoundCandidate| found.status.term.is_some();
     if prefers_leader && is_one_election && found.iter().filter(|one| leads(one)).count() == 1 {
         found.retain(leads);
     }
-    match <[FoundAgent; 1]>::try_from(found) {
+    match <[FoundCandidate; 1]>::try_from(found) {
         Ok([only]) => Ok(only),
-        Err(found) => Err(ResignError::SeveralAgents {
-            agents: found.iter().map(FoundAgent::label).collect(),
+        Err(found) => Err(ResignError::SeveralCandidates {
+            agents: found.iter().map(FoundCandidate::label).collect(),
             is_one_election,
         }),
     }
 }
 
-fn mismatch_error(agent: Agent, status: &AgentStatus, criteria: &AgentFilter) -> ResignError {
-    let AgentFilter { elections, identity } = criteria;
+fn mismatch_error(
+    agent: CandidateClient,
+    status: &CandidateStatus,
+    criteria: &CandidateFilter,
+) -> ResignError {
+    let CandidateFilter { elections, identity } = criteria;
     let names: Vec<_> = elections.iter().map(String::as_str).collect();
     let election = (!names.is_empty()).then(|| format!("election {}", abbreviate_names(&names)));
     let identity = identity.as_ref().map(|name| format!("identity {name}"));
-    ResignError::AgentMismatch {
+    ResignError::CandidateMismatch {
         address: agent.address,
         elections: format_election_names(status),
         identity: printable(&status.identity),
@@ -113,7 +118,7 @@ fn mismatch_error(agent: Agent, status: &AgentStatus, criteria: &AgentFilter) ->
     }
 }
 
-fn format_election_names(status: &AgentStatus) -> String {
+fn format_election_names(status: &CandidateStatus) -> String {
     let names: Vec<_> = status.names().map(printable).collect();
     abbreviate_names(&names.iter().map(String::as_str).collect::<Vec<_>>())
 }

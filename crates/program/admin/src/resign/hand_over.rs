@@ -9,9 +9,9 @@ use quorate_runtime::printable;
 use serde::Serialize;
 
 use super::ResignEvent;
-use super::agent::{Agent, ResignOutcome, ResignResponse};
+use super::agent::{CandidateClient, ResignOutcome, ResignResponse};
 use super::error::ResignError;
-use super::status::{AgentStatus, SeenLeader};
+use super::status::{CandidateStatus, SeenLeader};
 use super::waiting::{Terms, leaderless, wait_for_next_leaders, wait_until_stopped, with_progress_notice};
 
 /// The handover of a single election.
@@ -35,8 +35,8 @@ pub struct SingleResignReport {
 }
 
 pub(super) async fn resign(
-    agent: &Agent,
-    status: &AgentStatus,
+    agent: &CandidateClient,
+    status: &CandidateStatus,
     campaign_delay: Duration,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<SingleResignReport, ResignError> {

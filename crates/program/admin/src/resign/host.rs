@@ -12,11 +12,11 @@ use quorate_http::agent_discovery::{self, PortChoice};
 use quorate_runtime::printable;
 use serde::Serialize;
 
-use super::agent::Agent;
+use super::agent::CandidateClient;
 use super::error::ResignError;
-use super::find::FoundAgent;
+use super::find::FoundCandidate;
 use super::target::Host;
-use super::{ResignEvent, ResignReport, resign_agent};
+use super::{ResignEvent, ResignReport, resign_candidate};
 
 /// The handovers of all candidates of a host.
 #[derive(Debug, Serialize)]
@@ -35,7 +35,7 @@ pub struct HostSurvey {
     /// The candidates that lead.
     pub still_leading: Vec<StillLeading>,
     /// The candidates that did not respond, or refused.
-    pub failures: Vec<AgentFailure>,
+    pub failures: Vec<CandidateFailure>,
 }
 
 /// A candidate that leads.
@@ -49,7 +49,7 @@ pub struct StillLeading {
 
 /// A candidate that did not respond, or refused.
 #[derive(Debug, Serialize)]
-pub struct AgentFailure {
+pub struct CandidateFailure {
     /// The candidate's address.
     pub agent: String,
     /// The error message.
@@ -75,13 +75,13 @@ pub async fn resign_all(
     progress: impl FnMut(&str, ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<HostReport, ResignError> {
     let progress = RefCell::new(progress);
-    let resign_one = async |found: &FoundAgent| {
+    let resign_one = async |found: &FoundCandidate| {
         let label = found.label();
         let mut progress = |event: ResignEvent<'_>| (progress.borrow_mut())(&label, event);
-        let report = resign_agent(found, &[], campaign_delay, &mut progress).await;
+        let report = resign_candidate(found, &[], campaign_delay, &mut progress).await;
         classify_result(&found.agent, report).await
     };
-    let (found, mut failures) = read_agents(host, &[]).await?;
+    let (found, mut failures) = read_candidates(host, &[]).await?;
     let (leaders, standbys): (Vec<_>, Vec<_>) =
         found.iter().partition(|one| one.status.led_elections().next().is_some());
     let mut agents = Vec::new();
@@ -109,29 +109,29 @@ pub async fn resign_all(
 ///
 /// If the candidates cannot be listed.
 pub async fn survey(host: &Host, skipped: &[&str]) -> Result<HostSurvey, ResignError> {
-    let (found, failures) = read_agents(host, skipped).await?;
-    let leading = found.into_iter().map(|FoundAgent { agent, status }| StillLeading {
+    let (found, failures) = read_candidates(host, skipped).await?;
+    let leading = found.into_iter().map(|FoundCandidate { agent, status }| StillLeading {
         agent: agent.address,
         elections: status.led_elections().map(printable).collect(),
     });
     Ok(HostSurvey { still_leading: leading.filter(|one| !one.elections.is_empty()).collect(), failures })
 }
 
-async fn read_agents(
+async fn read_candidates(
     host: &Host,
     skipped: &[&str],
-) -> Result<(Vec<FoundAgent>, Vec<AgentFailure>), ResignError> {
+) -> Result<(Vec<FoundCandidate>, Vec<CandidateFailure>), ResignError> {
     let mut agents = BTreeMap::new();
     for choice in [PortChoice::Configured, PortChoice::Moved] {
-        for address in agent_discovery::agents(choice).map_err(ResignError::AgentDiscovery)? {
-            agents.insert(address.to_string(), Agent::new(address.to_string(), None));
+        for address in agent_discovery::agents(choice).map_err(ResignError::CandidateDiscovery)? {
+            agents.insert(address.to_string(), CandidateClient::new(address.to_string(), None));
         }
     }
     agents.extend(host.configured.iter().map(|agent| (agent.address.clone(), agent.clone())));
     agents.retain(|address, _| !skipped.contains(&address.as_str()));
-    let read = async |agent: Agent| {
+    let read = async |agent: CandidateClient| {
         let status = classify_result(&agent, agent.status().await).await?;
-        Some(status.map(|status| FoundAgent { agent, status }))
+        Some(status.map(|status| FoundCandidate { agent, status }))
     };
     let mut found = Vec::new();
     let mut failures = Vec::new();
@@ -144,16 +144,16 @@ async fn read_agents(
     Ok((found, failures))
 }
 
-/// Converts an error to an [`AgentFailure`]. Returns `None` if no candidate is at the address, which is normal
+/// Converts an error to an [`CandidateFailure`]. Returns `None` if no candidate is at the address, which is normal
 /// because a job may exit at any time.
 async fn classify_result<T>(
-    agent: &Agent,
+    agent: &CandidateClient,
     result: Result<T, ResignError>,
-) -> Option<Result<T, AgentFailure>> {
+) -> Option<Result<T, CandidateFailure>> {
     let address = &agent.address;
     let error = match result {
         Ok(value) => return Some(Ok(value)),
-        Err(ResignError::NotAnAgent { .. }) => return None,
+        Err(ResignError::NotACandidate { .. }) => return None,
         Err(ResignError::Unreachable { .. }) if agent.is_gone().await => return None,
         Err(ResignError::Unreachable { cause, .. }) => {
             format!(
@@ -166,5 +166,5 @@ async fn classify_result<T>(
         Err(error @ ResignError::CannotCancel { .. }) => error.to_string(),
         Err(error) => format!("the process at {address} has not resigned: {error}"),
     };
-    Some(Err(AgentFailure { agent: address.clone(), error }))
+    Some(Err(CandidateFailure { agent: address.clone(), error }))
 }

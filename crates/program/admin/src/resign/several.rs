@@ -11,9 +11,9 @@ use quorate_redis::without_slot;
 use serde::Serialize;
 
 use super::ResignEvent;
-use super::agent::{Agent, ResignOutcome, ResignResponse};
+use super::agent::{CandidateClient, ResignOutcome, ResignResponse};
 use super::error::ResignError;
-use super::status::{AgentStatus, SeenLeader};
+use super::status::{CandidateStatus, SeenLeader};
 use super::waiting::{Terms, leaderless, wait_for_next_leaders, wait_until_stopped, with_progress_notice};
 
 /// How many election names go into one request. The request line fits this many URL-encoded names of maximum
@@ -47,8 +47,8 @@ pub struct Handover {
 }
 
 pub(super) async fn resign(
-    agent: &Agent,
-    status: &AgentStatus,
+    agent: &CandidateClient,
+    status: &CandidateStatus,
     named_elections: &[String],
     campaign_delay: Duration,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
@@ -91,7 +91,7 @@ pub(super) async fn resign(
 }
 
 /// The terms of the elections that the candidate leads, limited to `named_elections` unless that is empty.
-fn led_elections<'a>(status: &'a AgentStatus, named_elections: &[String]) -> Terms<'a> {
+fn led_elections<'a>(status: &'a CandidateStatus, named_elections: &[String]) -> Terms<'a> {
     let named_elections: BTreeSet<&str> = named_elections.iter().map(String::as_str).collect();
     let meant = status.elections().filter(|(name, _)| {
         named_elections.is_empty()

@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 /// The status of a candidate, or of one election in the status of a set.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct AgentStatus {
+pub(super) struct CandidateStatus {
     /// The election's name; `None` for a set.
     pub(super) election: Option<String>,
     /// The elections of a set; `None` for a single election.
-    elections: Option<Vec<AgentStatus>>,
+    elections: Option<Vec<CandidateStatus>>,
     pub(super) identity: String,
     pub(super) ttl_ms: u64,
     /// The candidate's own term, while it leads.
@@ -30,7 +30,7 @@ pub struct SeenLeader {
     pub term: Term,
 }
 
-impl AgentStatus {
+impl CandidateStatus {
     /// Parses a response to `/status`. Returns `None` if `body` is not a candidate's status.
     pub(super) fn parse(body: &str) -> Option<Self> {
         // Require a JSON object, because serde would also read the fields from an array.
@@ -75,7 +75,7 @@ mod tests {
     #[test]
     fn parse_accepts_only_election_or_set_status() {
         let names =
-            |body| AgentStatus::parse(body).map(|status| status.names().collect::<Vec<_>>().join(" "));
+            |body| CandidateStatus::parse(body).map(|status| status.names().collect::<Vec<_>>().join(" "));
         assert_eq!(names(r#"{"election":"a","term":null,"leader":null,"new":1}"#).as_deref(), Some("a"));
         assert_eq!(names(r#"{"elections":[{"election":"a"},{"election":"b"}]}"#).as_deref(), Some("a b"));
         assert_eq!(names(r#"{"elections":[]}"#).as_deref(), Some(""));

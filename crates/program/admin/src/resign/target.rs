@@ -10,11 +10,11 @@ use quorate_config::{
 use quorate_host::files;
 use quorate_http::agent_discovery::reachable;
 
-use super::agent::Agent;
+use super::agent::CandidateClient;
 use super::error::TargetError;
 
 /// The conditions that a candidate must match. An empty field matches any candidate.
-pub(super) struct AgentFilter {
+pub(super) struct CandidateFilter {
     /// The candidate must take part in at least one of these elections.
     pub(super) elections: BTreeSet<String>,
     pub(super) identity: Option<String>,
@@ -23,8 +23,8 @@ pub(super) struct AgentFilter {
 /// The candidate to ask, and the bearer token to send.
 pub struct ResignTarget {
     /// The candidate at the expected address.
-    pub(super) agent: Agent,
-    pub(super) criteria: AgentFilter,
+    pub(super) agent: CandidateClient,
+    pub(super) criteria: CandidateFilter,
     /// The elections that the command line names.
     pub(super) named_elections: BTreeSet<String>,
     /// No port is configured, so the candidate may have fallen back from the default port to a free port.
@@ -35,7 +35,7 @@ pub struct ResignTarget {
 pub struct Host {
     /// The candidate at the configured address. Only this candidate gets the bearer token. It is listed separately because
     /// earlier Quorate releases do not advertise a configured port.
-    pub(super) configured: Option<Agent>,
+    pub(super) configured: Option<CandidateClient>,
 }
 
 impl Host {
@@ -73,8 +73,8 @@ impl ResignTarget {
     /// If a name or the token is invalid.
     pub fn at(address: String, elections: &[String], token_file: Option<&Path>) -> Result<Self, TargetError> {
         let named_elections = named_elections(elections)?;
-        let agent = Agent::new(address, token_file.map(bearer).transpose()?);
-        let criteria = AgentFilter { elections: named_elections.clone(), identity: None };
+        let agent = CandidateClient::new(address, token_file.map(bearer).transpose()?);
+        let criteria = CandidateFilter { elections: named_elections.clone(), identity: None };
         Ok(Self { agent, criteria, named_elections, may_use_fallback_port: false })
     }
 
@@ -95,11 +95,11 @@ impl ResignTarget {
         let flags = Flags { file: config_file, values, ..Flags::default() };
         let LocalAgentConfig { http, elections, identity } =
             load_local_agent(&flags, &Environment::for_this_process())?;
-        let address = local_agent_address(&http).ok_or(TargetError::UnknownPort)?;
+        let address = local_candidate_address(&http).ok_or(TargetError::UnknownPort)?;
         let bearer = token_file.or(http.resign_token_file.as_deref()).map(bearer).transpose()?;
-        let criteria = AgentFilter { elections, identity };
+        let criteria = CandidateFilter { elections, identity };
         Ok(Self {
-            agent: Agent::new(address, bearer),
+            agent: CandidateClient::new(address, bearer),
             criteria,
             named_elections,
             may_use_fallback_port: !http.is_listen_given,
@@ -127,7 +127,7 @@ fn bearer(file: &Path) -> Result<HeaderValue, TargetError> {
 }
 
 /// Where the configured candidate of this host can be reached; `None` if the kernel chooses its port.
-fn local_agent_address(http: &Http) -> Option<String> {
+fn local_candidate_address(http: &Http) -> Option<String> {
     (http.listen.port() != 0).then(|| reachable(http.listen).to_string())
 }
 
@@ -140,7 +140,7 @@ mod tests {
     fn wildcard_listen_address_maps_to_loopback() {
         let own = |listen: &str| {
             let listen = listen.parse().unwrap();
-            local_agent_address(&Http {
+            local_candidate_address(&Http {
                 listen,
                 is_listen_given: true,
                 resign_token_file: None,

@@ -11,9 +11,9 @@ use quorate_runtime::printable;
 use tokio::time::{sleep, timeout};
 
 use super::ResignEvent;
-use super::agent::Agent;
+use super::agent::CandidateClient;
 use super::error::ResignError;
-use super::status::{AgentStatus, SeenLeader};
+use super::status::{CandidateStatus, SeenLeader};
 use crate::client::REPORT_WAIT_AFTER;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -50,8 +50,11 @@ pub(super) async fn with_progress_notice<T>(
 /// # Errors
 ///
 /// If the work does not stop within [`WORK_STOP_TIMEOUT`], or the candidate runs but does not respond.
-pub(super) async fn wait_until_stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), ResignError> {
-    let is_led = |(name, status): (&str, &AgentStatus)| {
+pub(super) async fn wait_until_stopped(
+    agent: &CandidateClient,
+    terms: &Terms<'_>,
+) -> Result<(), ResignError> {
+    let is_led = |(name, status): (&str, &CandidateStatus)| {
         status.term.is_some() && status.term.as_ref() == terms.get(name)
     };
     let polling = async {
@@ -70,7 +73,10 @@ pub(super) async fn wait_until_stopped(agent: &Agent, terms: &Terms<'_>) -> Resu
 }
 
 /// Polls the candidate for a limited time, and returns the successors that it has seen, by election.
-pub(super) async fn wait_for_next_leaders(agent: &Agent, terms: &Terms<'_>) -> BTreeMap<String, SeenLeader> {
+pub(super) async fn wait_for_next_leaders(
+    agent: &CandidateClient,
+    terms: &Terms<'_>,
+) -> BTreeMap<String, SeenLeader> {
     let begun = clock::now().at;
     let mut leaders = BTreeMap::new();
     // Stop polling if the candidate does not respond: it has exited at the end of its leadership.
@@ -91,7 +97,7 @@ pub(super) async fn wait_for_next_leaders(agent: &Agent, terms: &Terms<'_>) -> B
 }
 
 /// Those of the `names` for which the candidate sees neither a leader nor a pause. Empty if the candidate has exited, as a job does.
-pub(super) async fn leaderless(agent: &Agent, names: BTreeSet<&str>) -> Vec<String> {
+pub(super) async fn leaderless(agent: &CandidateClient, names: BTreeSet<&str>) -> Vec<String> {
     if names.is_empty() {
         return Vec::new();
     }

@@ -87,7 +87,7 @@ pub async fn wait_for_acquire_failure(
         }
     };
     let (is_nested, waits) = tokio::select! {
-        () = until_held_by(&outer, &slots) => (true, Vec::new()),
+        () = wait_until_held_by(&outer, &slots) => (true, Vec::new()),
         waits = waiting => (are_held_by(&outer, &slots), waits),
     };
     if is_nested && let Some(first) = slots.first() {
@@ -112,7 +112,7 @@ pub(super) fn acquire_timeout(acquire: Acquire) -> Duration {
 
 /// Completes when the voters show that enclosing `exec` processes hold all slots. Does not poll if their
 /// leases are for other names.
-async fn until_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) {
+async fn wait_until_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) {
     if !slots.iter().all(|handle| outer.has_label(&object_name(&handle.candidate_info().election))) {
         return std::future::pending().await;
     }
@@ -149,7 +149,8 @@ fn should_give_up(handle: &ElectionHandle, others: &OtherRuns, acquire: Acquire,
     // Also require a known holder, because the lease shows as taken a moment before its holder is known.
     let is_taken = handle.is_taken()
         && (handle.leader(now.at).is_some_and(|leader| {
-            !is_earlier_attempt(handle, leader.identity.as_deref()) && !others.needs_confirmation(&leader)
+            !is_earlier_pod_of_own_job(handle, leader.identity.as_deref())
+                && !others.needs_confirmation(&leader)
         }) || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
     let is_past_max_wait = waited > limit + ttl * MAX_EXTRA_WAIT_TTLS && handle.inert_reason().is_none();
     let waits_for_voters = matches!(acquire, Acquire::Once { .. }) && waited < MAX_OUTAGE.min(2 * ttl);
@@ -165,7 +166,7 @@ fn should_give_up(handle: &ElectionHandle, others: &OtherRuns, acquire: Acquire,
 
 /// Whether the leader is a pod of this candidate's own Job. Kubernetes has replaced that pod because it has
 /// crashed or is being stopped, so skipping the run would turn a failure into a success.
-pub(super) fn is_earlier_attempt(handle: &ElectionHandle, leader: Option<&str>) -> bool {
+pub(super) fn is_earlier_pod_of_own_job(handle: &ElectionHandle, leader: Option<&str>) -> bool {
     leader.is_some_and(|leader| once::is_same_job(&handle.candidate_info().identity, leader))
 }
 
@@ -226,7 +227,7 @@ fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, wait: Option<Wait>
         tracing::warn!(%election, "not elected: {}", pause.sentence());
     } else if let Some(leader) = handle.leader(now.at) {
         let identity = leader.identity.as_deref().unwrap_or("unknown");
-        if is_earlier_attempt(handle, Some(identity)) {
+        if is_earlier_pod_of_own_job(handle, Some(identity)) {
             tracing::warn!(%election, leader = identity, "not elected: an earlier pod of this Job still holds the lease");
             return Obstacle::Other;
         }

@@ -18,7 +18,7 @@ use super::outcome::ExitPolicy;
 use super::slots::Slots;
 use super::{ChildArguments, ExecSettings};
 use crate::election_adapter::LocalElection;
-use crate::{AgentExtension, Exit};
+use crate::{CampaignExtension, Exit};
 
 /// The command of an `exec` that runs only one. A thread of this process, the runner, starts and stops it.
 pub(super) struct SingleCommand {
@@ -57,7 +57,7 @@ impl SingleCommand {
     }
 
     /// Builds the extension for a single election. The runner starts when the election is added.
-    pub(super) fn for_election(self) -> AgentExtension<'static> {
+    pub(super) fn for_election(self) -> CampaignExtension<'static> {
         let Self { plan, policy, shutdown, deadline_sender } = self;
         let (started, started_receiver) = oneshot::channel();
         let mut runner_arguments = Some((plan, shutdown, deadline_sender, started));
@@ -77,11 +77,11 @@ impl SingleCommand {
             };
             Ok(policy.exit(outcome))
         });
-        AgentExtension { gate_factory, companion, awaits_companion: true }
+        CampaignExtension { gate_factory, companion, awaits_companion: true }
     }
 
     /// Builds the extension for `--limit`. The runner starts when the last slot's election is added.
-    pub(super) fn for_slots(self, name: &str, limit: usize) -> AgentExtension<'static> {
+    pub(super) fn for_slots(self, name: &str, limit: usize) -> CampaignExtension<'static> {
         let Self { plan, policy, shutdown, deadline_sender } = self;
         let mut builder = Slots::builder(name, limit);
         let (started, started_receiver) = oneshot::channel();
@@ -111,7 +111,7 @@ impl SingleCommand {
             let Ok(outcome) = outcome else { bail!("the thread that supervises the command failed") };
             Ok(policy.exit(outcome))
         });
-        AgentExtension { gate_factory, companion, awaits_companion: true }
+        CampaignExtension { gate_factory, companion, awaits_companion: true }
     }
 }
 
@@ -121,7 +121,7 @@ pub(super) fn for_set(
     plan: CommandPlan,
     config: &Config,
     shutdown: CancellationToken,
-) -> anyhow::Result<AgentExtension<'static>> {
+) -> anyhow::Result<CampaignExtension<'static>> {
     let log = config.log;
     let set_plan = SetPlan {
         command: plan.clone(),
@@ -137,5 +137,5 @@ pub(super) fn for_set(
         let outcome = supervising.await.context("the task of a command failed")?;
         Ok(ExitPolicy::on_shutdown(Exit::Success).exit(outcome))
     });
-    Ok(AgentExtension { gate_factory, companion, awaits_companion: true })
+    Ok(CampaignExtension { gate_factory, companion, awaits_companion: true })
 }

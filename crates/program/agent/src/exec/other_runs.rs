@@ -20,7 +20,7 @@ use quorate_steering::{NoteStore, read_history, unreadable_voters};
 use quorate_supervisor::gate::runner::{Acquire, Obstacle};
 use tokio::task::JoinHandle;
 
-use super::acquire::{Contender, acquire_timeout, is_earlier_attempt};
+use super::acquire::{Contender, acquire_timeout, is_earlier_pod_of_own_job};
 
 /// The time without a quorum that counts as an outage. Shorter delays are normal at startup.
 const MIN_OUTAGE: Duration = Duration::from_secs(1);
@@ -100,7 +100,7 @@ impl OtherRuns {
         let leader = handle.leader(now);
         let has_quorum = handle.has_quorum();
         let mut rivals = handle.rivals();
-        rivals.retain(|rival| !is_earlier_attempt(&handle, rival.holder.identity.as_deref()));
+        rivals.retain(|rival| !is_earlier_pod_of_own_job(&handle, rival.holder.identity.as_deref()));
         let mut live = rivals.iter().filter(|rival| !rival.has_expired);
         self.has_seen_live_lease |= live.clone().next().is_some();
         if has_quorum && !self.has_seen_live_lease {
@@ -151,7 +151,7 @@ impl OtherRuns {
     pub(super) fn needs_confirmation(&self, leader: &Leader) -> bool {
         matches!(self.acquire, Acquire::Once { .. })
             && leader.address.is_some()
-            && !is_earlier_attempt(&self.contender.handle, leader.identity.as_deref())
+            && !is_earlier_pod_of_own_job(&self.contender.handle, leader.identity.as_deref())
     }
 
     fn suspend(&mut self) {
@@ -202,7 +202,9 @@ impl OtherRuns {
             }
             (Some(rival), None) => self.skip_run(rival.holder.clone(), true),
             (None, None) => {
-                if let Some(rival) = self.unrecorded_holder.take().filter(|rival| self.may_have_run(rival)) {
+                if let Some(rival) =
+                    self.unrecorded_holder.take().filter(|rival| self.may_have_run_job(rival))
+                {
                     return self.skip_run(rival.holder, true);
                 }
                 self.state = State::Campaigning;
@@ -212,7 +214,7 @@ impl OtherRuns {
     }
 
     /// Whether a holder that has vanished may have been more than a failed attempt, which is released promptly.
-    fn may_have_run(&self, rival: &Rival) -> bool {
+    fn may_have_run_job(&self, rival: &Rival) -> bool {
         let handle = &self.contender.handle;
         let name = &*handle.candidate_info().voters.names()[rival.voter];
         let voters = handle.snapshot(clock::now()).voter;
@@ -233,7 +235,7 @@ impl OtherRuns {
     /// Whether `tenure` belongs to the current run of the job: it began at most `--hold-at-least` before this
     /// process started, or lasted until that start.
     fn is_this_run(&self, tenure: &Tenure) -> bool {
-        let is_retry = is_earlier_attempt(&self.contender.handle, Some(&tenure.identity))
+        let is_retry = is_earlier_pod_of_own_job(&self.contender.handle, Some(&tenure.identity))
             || tenure.has_failed() && matches!(self.acquire, Acquire::Once { retries_failures: true, .. });
         !is_retry
             && (tenure.from >= rfc3339(self.hold_window_start_ms() * 1000)

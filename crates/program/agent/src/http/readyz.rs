@@ -141,16 +141,16 @@ impl<'a> ReadinessRequest<'a> {
             Reason::CommandUntried => {
                 "the command may still crash at start: no leader has been there for a few seconds yet"
             }
-            Reason::NotInRole(Role::Leader | Role::LeaderPod) => &self.with_obstacle("not leading"),
-            Reason::NotInRole(Role::Standby) => &self.with_obstacle("not standing by"),
-            Reason::NotInRole(Role::Candidate) => &self.with_obstacle("not able to take part"),
+            Reason::NotInRole(Role::Leader | Role::LeaderPod) => &self.with_new_voters_problem("not leading"),
+            Reason::NotInRole(Role::Standby) => &self.with_new_voters_problem("not standing by"),
+            Reason::NotInRole(Role::Candidate) => &self.with_new_voters_problem("not able to take part"),
         };
         format!("{cause} ({summary})")
     }
 
     /// Appends the problem with the new voter list to `cause`, if that problem keeps the candidate from
     /// taking part.
-    fn with_obstacle(&self, cause: &str) -> String {
+    fn with_new_voters_problem(&self, cause: &str) -> String {
         let mut handles = self.handles().chain(self.endpoints.voter_monitor());
         let obstacle =
             if self.is_able() { None } else { handles.find_map(ElectionHandle::new_voters_problem) };

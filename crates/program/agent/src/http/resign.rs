@@ -161,7 +161,7 @@ enum HandoverOutcome {
     /// The lease expired unreleased, because stopping the work or withdrawing the published leadership is stuck.
     Expired,
     /// The election's task has ended, because the candidate is shutting down.
-    AgentShutDown,
+    ProcessShutDown,
 }
 
 async fn wait_for_handover(entry: &ElectionEntry, term: Term) -> HandoverOutcome {
@@ -175,7 +175,7 @@ async fn wait_for_handover(entry: &ElectionEntry, term: Term) -> HandoverOutcome
     tokio::select! {
         biased;
         settled = progress.wait_for(|progress| progress.settled >= term) => {
-            if settled.is_ok() { HandoverOutcome::Released } else { HandoverOutcome::AgentShutDown }
+            if settled.is_ok() { HandoverOutcome::Released } else { HandoverOutcome::ProcessShutDown }
         }
         () = expired => HandoverOutcome::Expired,
     }
@@ -200,7 +200,7 @@ async fn handover_response(
             );
             text_response(StatusCode::OK, message)
         }
-        Ok(outcomes) if outcomes.contains(&HandoverOutcome::AgentShutDown) => {
+        Ok(outcomes) if outcomes.contains(&HandoverOutcome::ProcessShutDown) => {
             text_response(StatusCode::OK, format!("{what} over, because this process is shutting down"))
         }
         Ok(_) => {

@@ -25,7 +25,7 @@ use super::resign::forbidden_response;
 /// How long a request waits for the next leader, and then for its work, before the response says what is missing.
 const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
 /// How long to wait for the next leader to record the length of the leaderless gap.
-const GAP_TIMEOUT: Duration = Duration::from_millis(2500);
+const LEADERLESS_GAP_REPORT_TIMEOUT: Duration = Duration::from_millis(2500);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) async fn switchover(
@@ -84,7 +84,7 @@ async fn outcome(entry: &ElectionEntry, plan: &SwitchoverPlan) -> Response {
         let work = work_outcome(entry, &plan.to, &next, true).await;
         if work == WorkOutcome::Ended {
             let has_reason = |tenure: &Tenure| tenure.term == next.term && tenure.ended.is_some();
-            poll_until_some(GAP_TIMEOUT, || {
+            poll_until_some(LEADERLESS_GAP_REPORT_TIMEOUT, || {
                 handle.snapshot(clock::now()).history.into_iter().find(has_reason)
             })
             .await;
@@ -93,7 +93,7 @@ async fn outcome(entry: &ElectionEntry, plan: &SwitchoverPlan) -> Response {
             let status = handle.snapshot(clock::now());
             gap_before(&status.history, &status.election, next.term)
         };
-        poll_until_some(GAP_TIMEOUT, gap).await;
+        poll_until_some(LEADERLESS_GAP_REPORT_TIMEOUT, gap).await;
         let status = handle.snapshot(clock::now());
         let election = status.election.as_str();
         let history = &status.history[..];

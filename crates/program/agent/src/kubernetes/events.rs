@@ -68,7 +68,7 @@ pub(super) async fn write_events(
 }
 
 /// Whether a test has requested a panic of this thread.
-fn is_planted_to_panic() -> bool {
+fn is_panic_injected() -> bool {
     cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_PANIC_AT_EVENT").is_some()
 }
 
@@ -82,7 +82,7 @@ struct EventWriter<'a> {
 
 impl EventWriter<'_> {
     async fn deliver(&mut self, recorded: &RecordedEvent) {
-        assert!(!is_planted_to_panic(), "a planted bug");
+        assert!(!is_panic_injected(), "a planted bug");
         let event = self.event(recorded);
         let mut backoff = JitteredBackoff::default();
         for _ in 0..MAX_ATTEMPTS {

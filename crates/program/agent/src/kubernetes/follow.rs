@@ -18,7 +18,7 @@ const WITHDRAWAL_RECHECK_DELAY: Duration = REQUEST_TIMEOUT.saturating_mul(2);
 const READINESS_WAIT_TIMEOUT: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum DesiredObject {
+pub(super) enum DesiredState {
     /// This candidate leads with this term.
     Leader(Term),
     /// This candidate does not lead. Holds its latest term, if it has ever led.
@@ -28,7 +28,7 @@ pub(super) enum DesiredObject {
 /// The result of a publisher's latest attempt to reconcile its object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ReconcileResult {
-    goal: DesiredObject,
+    goal: DesiredState,
     /// Whether the object matches `goal`.
     is_in_sync: bool,
 }
@@ -41,7 +41,7 @@ pub(super) trait Publisher {
     fn publisher_name(&self) -> PublisherName;
 
     /// Updates the object until it matches `desired`, or at least shows nothing misleading. Cancel-safe.
-    async fn reconcile(&mut self, desired: DesiredObject) -> Result<(), RequestError>;
+    async fn reconcile(&mut self, desired: DesiredState) -> Result<(), RequestError>;
 
     /// Drops the cached copy of the object, which may have changed.
     fn clear_cache(&mut self);
@@ -60,7 +60,7 @@ pub(super) async fn run_publisher<M: Publisher>(
     mut publisher: M,
     election: String,
     metrics_sink: Arc<dyn MetricsSink>,
-    mut desired: watch::Receiver<DesiredObject>,
+    mut desired: watch::Receiver<DesiredState>,
     results: watch::Sender<Option<ReconcileResult>>,
 ) {
     let mut error_tracker = ErrorTracker::new(publisher.publisher_name(), election, metrics_sink);
@@ -89,11 +89,11 @@ pub(super) async fn run_publisher<M: Publisher>(
                 backoff = JitteredBackoff::default();
                 results.send_replace(Some(ReconcileResult { goal, is_in_sync: true }));
                 match goal {
-                    DesiredObject::Leader(_) => Some(publisher.resync_interval()),
-                    DesiredObject::NotLeader(_) if std::mem::take(&mut has_goal_changed) => {
+                    DesiredState::Leader(_) => Some(publisher.resync_interval()),
+                    DesiredState::NotLeader(_) if std::mem::take(&mut has_goal_changed) => {
                         Some(WITHDRAWAL_RECHECK_DELAY)
                     }
-                    DesiredObject::NotLeader(_) => None,
+                    DesiredState::NotLeader(_) => None,
                 }
             }
             Ok(Err(error)) => {
@@ -118,14 +118,14 @@ pub(super) async fn run_publisher<M: Publisher>(
 }
 
 /// Returns when the object of this publisher matches `desired`, or when the publisher has ended.
-pub(super) async fn wait_until_in_sync(results: &mut ReconcileResults, desired: DesiredObject) {
+pub(super) async fn wait_until_in_sync(results: &mut ReconcileResults, desired: DesiredState) {
     let settled = Some(ReconcileResult { goal: desired, is_in_sync: true });
     // An error means that the process is shutting down.
     let _ = results.wait_for(|tried| *tried == settled).await;
 }
 
 /// Returns when this publisher has tried to reach `goal`, with or without success, or when it has ended.
-pub(super) async fn until_attempted(results: &mut ReconcileResults, goal: DesiredObject) {
+pub(super) async fn wait_until_attempted(results: &mut ReconcileResults, goal: DesiredState) {
     let _ = results.wait_for(|tried| tried.is_some_and(|tried| tried.goal == goal)).await;
 }
 
@@ -135,14 +135,14 @@ pub(super) async fn until_attempted(results: &mut ReconcileResults, goal: Desire
 /// and are not awaited while the work is not ready.
 pub(super) async fn forward_after_routing(
     mut routing_results: Vec<ReconcileResults>,
-    mut desired_routing: watch::Receiver<DesiredObject>,
-    mut desired: watch::Receiver<DesiredObject>,
-    informational: watch::Sender<DesiredObject>,
+    mut desired_routing: watch::Receiver<DesiredState>,
+    mut desired: watch::Receiver<DesiredState>,
+    informational: watch::Sender<DesiredState>,
 ) {
     loop {
         let goal = *desired.borrow_and_update();
         let tried = async {
-            if matches!(goal, DesiredObject::NotLeader(_)) {
+            if matches!(goal, DesiredState::NotLeader(_)) {
                 return;
             }
             let _ = tokio::time::timeout(
@@ -152,7 +152,7 @@ pub(super) async fn forward_after_routing(
             .await;
             let first_has_tried = async {
                 for results in &mut routing_results {
-                    until_attempted(results, goal).await;
+                    wait_until_attempted(results, goal).await;
                 }
             };
             tokio::select! {
@@ -242,8 +242,8 @@ mod tests {
             PublisherName::PodLabel
         }
 
-        async fn reconcile(&mut self, desired: DesiredObject) -> Result<(), RequestError> {
-            if matches!(desired, DesiredObject::Leader(_)) {
+        async fn reconcile(&mut self, desired: DesiredState) -> Result<(), RequestError> {
+            if matches!(desired, DesiredState::Leader(_)) {
                 std::future::pending::<()>().await;
             }
             Ok(())
@@ -259,16 +259,16 @@ mod tests {
     #[tokio::test]
     async fn informational_publishers_delay_publication_but_not_withdrawal() {
         let (sender, results) = watch::channel(None);
-        let (desired_sender, desired) = watch::channel(DesiredObject::NotLeader(None));
-        let (informational, mut forwarded) = watch::channel(DesiredObject::NotLeader(None));
+        let (desired_sender, desired) = watch::channel(DesiredState::NotLeader(None));
+        let (informational, mut forwarded) = watch::channel(DesiredState::NotLeader(None));
         let test = async {
-            desired_sender.send_replace(DesiredObject::Leader(5));
+            desired_sender.send_replace(DesiredState::Leader(5));
             tokio::task::yield_now().await;
-            assert_eq!(*forwarded.borrow(), DesiredObject::NotLeader(None), "nobody has tried");
-            sender.send_replace(Some(ReconcileResult { goal: DesiredObject::Leader(5), is_in_sync: false }));
-            forwarded.wait_for(|state| *state == DesiredObject::Leader(5)).await.unwrap();
-            desired_sender.send_replace(DesiredObject::NotLeader(Some(5)));
-            forwarded.wait_for(|state| *state == DesiredObject::NotLeader(Some(5))).await.unwrap();
+            assert_eq!(*forwarded.borrow(), DesiredState::NotLeader(None), "nobody has tried");
+            sender.send_replace(Some(ReconcileResult { goal: DesiredState::Leader(5), is_in_sync: false }));
+            forwarded.wait_for(|state| *state == DesiredState::Leader(5)).await.unwrap();
+            desired_sender.send_replace(DesiredState::NotLeader(Some(5)));
+            forwarded.wait_for(|state| *state == DesiredState::NotLeader(Some(5))).await.unwrap();
         };
         tokio::select! {
             () = forward_after_routing(vec![results], desired.clone(), desired, informational) => {}
@@ -280,14 +280,14 @@ mod tests {
     /// Withdrawn, shown again, and withdrawn: the result of the first withdrawal does not count for the last.
     #[tokio::test]
     async fn new_desired_state_clears_last_reconcile_result() {
-        let (desired_sender, desired) = watch::channel(DesiredObject::NotLeader(Some(5)));
+        let (desired_sender, desired) = watch::channel(DesiredState::NotLeader(Some(5)));
         let (sender, mut results) = watch::channel(None);
         let test = async {
-            wait_until_in_sync(&mut results, DesiredObject::NotLeader(Some(5))).await;
-            desired_sender.send_replace(DesiredObject::Leader(5));
+            wait_until_in_sync(&mut results, DesiredState::NotLeader(Some(5))).await;
+            desired_sender.send_replace(DesiredState::Leader(5));
             results.wait_for(Option::is_none).await.unwrap();
-            desired_sender.send_replace(DesiredObject::NotLeader(Some(5)));
-            wait_until_in_sync(&mut results, DesiredObject::NotLeader(Some(5))).await;
+            desired_sender.send_replace(DesiredState::NotLeader(Some(5)));
+            wait_until_in_sync(&mut results, DesiredState::NotLeader(Some(5))).await;
         };
         tokio::select! {
             () = run_publisher(HangingPublisher, "orders".to_owned(), Arc::new(NoopSink), desired, sender) => {}

@@ -12,7 +12,7 @@ use kube::api::ObjectMeta;
 use quorate_runtime::PublisherName;
 
 use super::PublisherContext;
-use super::follow::{DesiredObject, Publisher};
+use super::follow::{DesiredState, Publisher};
 use super::object::{
     TERM_ANNOTATION, annotations, check_owner, owner_references, publish, term_of, wall_time,
 };
@@ -25,7 +25,7 @@ pub(super) struct LeasePublisher {
     name: String,
     observed: Option<Lease>,
     /// The desired state at the time when `observed` was cached.
-    last_desired: Option<DesiredObject>,
+    last_desired: Option<DesiredState>,
 }
 
 impl LeasePublisher {
@@ -48,17 +48,17 @@ impl LeasePublisher {
     }
 
     /// The Lease to write; `None` if no write is needed.
-    fn needed_update(&self, observed: &Lease, desired: DesiredObject) -> Result<Option<Lease>, RequestError> {
+    fn needed_update(&self, observed: &Lease, desired: DesiredState) -> Result<Option<Lease>, RequestError> {
         let PublisherContext { election, identity, pod, ttl, .. } = &*self.context;
         let what = format!("the Lease {}", self.name);
         let before = observed.spec.clone().unwrap_or_default();
         let written_term = term_of(&observed.metadata, TERM_ANNOTATION);
         let is_own = before.holder_identity.as_ref() == Some(identity);
         let (term, holder) = match desired {
-            DesiredObject::Leader(term) => (term, Some(identity.clone())),
-            DesiredObject::NotLeader(Some(term)) if is_own && written_term <= Some(term) => (term, None),
-            DesiredObject::NotLeader(None) if is_own => (written_term.unwrap_or_default(), None),
-            DesiredObject::NotLeader(_) => return Ok(None),
+            DesiredState::Leader(term) => (term, Some(identity.clone())),
+            DesiredState::NotLeader(Some(term)) if is_own && written_term <= Some(term) => (term, None),
+            DesiredState::NotLeader(None) if is_own => (written_term.unwrap_or_default(), None),
+            DesiredState::NotLeader(_) => return Ok(None),
         };
         let has_holder = before.holder_identity.as_ref().is_some_and(|holder| !holder.is_empty());
         check_owner(&observed.metadata, &what, election, MIRROR_LABEL, has_holder, term)?;
@@ -90,10 +90,9 @@ impl Publisher for LeasePublisher {
         PublisherName::LeaseMirror
     }
 
-    async fn reconcile(&mut self, desired: DesiredObject) -> Result<(), RequestError> {
+    async fn reconcile(&mut self, desired: DesiredState) -> Result<(), RequestError> {
         // Drop the cache in a new term, because other leaders may have written meanwhile.
-        if self.last_desired.replace(desired) != Some(desired) && matches!(desired, DesiredObject::Leader(_))
-        {
+        if self.last_desired.replace(desired) != Some(desired) && matches!(desired, DesiredState::Leader(_)) {
             self.observed = None;
         }
         let cached = self.observed.take();

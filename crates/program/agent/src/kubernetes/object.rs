@@ -18,7 +18,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::PublisherContext;
-use super::follow::DesiredObject;
+use super::follow::DesiredState;
 use super::server::RequestError;
 
 /// The annotation keys for an object's election, term and holder. The holder is only informational.
@@ -83,7 +83,7 @@ pub(super) fn annotations(context: &PublisherContext, term: Term) -> BTreeMap<St
 pub(super) async fn publish<K>(
     (context, publisher, name): (&PublisherContext, PublisherName, &str),
     cached: Option<K>,
-    desired: DesiredObject,
+    desired: DesiredState,
     blank: impl Fn() -> K,
     change: impl Fn(&K) -> Result<Option<K>, RequestError>,
 ) -> Result<Option<K>, RequestError>
@@ -103,7 +103,7 @@ where
     let read = async || {
         let find = async |client| Api::namespaced(client, &pod.namespace).get_opt(name).await;
         match (server.send_request(find).await?, desired) {
-            (None, DesiredObject::Leader(_)) => apply(blank(), &PatchParams::apply("quorate-making")).await,
+            (None, DesiredState::Leader(_)) => apply(blank(), &PatchParams::apply("quorate-making")).await,
             (found, _) => Ok(found),
         }
     };

@@ -24,7 +24,7 @@ impl JitteredBackoff {
     /// The next delay: a random 50 to 100 % of the backoff, so that candidates do not retry together. Never
     /// below `min`, the delay that the server requested.
     pub(super) fn next(&mut self, min: Option<Duration>) -> Duration {
-        let whole = self.0.after(Duration::ZERO);
+        let whole = self.0.next_delay(Duration::ZERO);
         // If no random number is available, use the full backoff.
         let share = getrandom::u32().map_or(1.0, |random| f64::from(random) / f64::from(u32::MAX));
         let pause = whole.mul_f64(f64::midpoint(1.0, share));

@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 use super::PublisherContext;
 use super::events::PodEvent;
-use super::follow::{DesiredObject, Publisher};
+use super::follow::{DesiredState, Publisher};
 use super::object::{MIN_RESYNC_INTERVAL, map_value, newer_term_error, read_modify_write, term_of};
 use super::server::RequestError;
 
@@ -25,7 +25,7 @@ const LEADER: &str = "leader";
 const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 /// The leader's deletion cost: more than the 0 of a pod without the annotation, and less than any value that
 /// a person chooses.
-const LEADER_COST: &str = "1";
+const LEADER_DELETION_COST: &str = "1";
 /// Consecutive refusals to list pods before the permission counts as missing. A starting API server refuses
 /// all clients until it has loaded the roles.
 const MAX_LIST_REFUSALS: u32 = 3;
@@ -46,14 +46,14 @@ pub(super) struct PodPublisher {
     refusals: u32,
     /// Whether this candidate holds the lease, even if its work is not ready. Set only for the label
     /// publisher.
-    lease: Option<watch::Receiver<DesiredObject>>,
+    lease: Option<watch::Receiver<DesiredState>>,
 }
 
 impl PodPublisher {
     pub(super) fn label(
         context: Rc<PublisherContext>,
         key: String,
-        lease: watch::Receiver<DesiredObject>,
+        lease: watch::Receiver<DesiredState>,
     ) -> Self {
         let term_key = format!("{key}-term");
         let election_key = format!("{key}-election");
@@ -89,7 +89,7 @@ impl PodPublisher {
         Ok(server.send_write(self.publisher_name(), write).await?.metadata)
     }
 
-    async fn reconcile_own_pod(&mut self, desired: DesiredObject) -> Result<(), RequestError> {
+    async fn reconcile_own_pod(&mut self, desired: DesiredState) -> Result<(), RequestError> {
         let cached = match self.kind {
             PodField::Label { .. } => self.observed.take(),
             // Read the pod again, because writing the label has changed its resource version.
@@ -146,9 +146,9 @@ impl Publisher for PodPublisher {
         }
     }
 
-    async fn reconcile(&mut self, desired: DesiredObject) -> Result<(), RequestError> {
+    async fn reconcile(&mut self, desired: DesiredState) -> Result<(), RequestError> {
         let lease = self.lease.as_ref().map(|lease| *lease.borrow());
-        if let (DesiredObject::NotLeader(_), Some(DesiredObject::Leader(term))) = (desired, lease) {
+        if let (DesiredState::NotLeader(_), Some(DesiredState::Leader(term))) = (desired, lease) {
             self.reconcile_own_pod(desired).await?;
             // Remove a deposed leader's label even while this pod's work is not ready. A failure must not
             // hold up a handover: the repair is repeated, and its error reported, when the work is ready.
@@ -158,11 +158,11 @@ impl Publisher for PodPublisher {
         // Unlabel other pods first, because two labelled pods are worse than none. Without the permission to
         // list pods, this pod still gets the label.
         let repaired = match desired {
-            DesiredObject::Leader(term) => self.remove_stale_labels(term).await,
-            DesiredObject::NotLeader(_) => Ok(()),
+            DesiredState::Leader(term) => self.remove_stale_labels(term).await,
+            DesiredState::NotLeader(_) => Ok(()),
         };
         match &repaired {
-            Ok(()) if matches!(desired, DesiredObject::Leader(_)) => self.refusals = 0,
+            Ok(()) if matches!(desired, DesiredState::Leader(_)) => self.refusals = 0,
             Ok(()) => {}
             Err(error) if error.kind == PublisherErrorKind::Forbidden => {
                 self.refusals = (self.refusals + 1).min(MAX_LIST_REFUSALS);
@@ -190,16 +190,17 @@ impl PodField {
         &self,
         observed: &ObjectMeta,
         election: &str,
-        desired: DesiredObject,
+        desired: DesiredState,
     ) -> Result<Option<Value>, RequestError> {
         let Self::Label { key, term_key, election_key } = self else {
-            let is_set = map_value(observed.annotations.as_ref(), DELETION_COST) == Some(LEADER_COST);
+            let is_set =
+                map_value(observed.annotations.as_ref(), DELETION_COST) == Some(LEADER_DELETION_COST);
             return Ok(match desired {
-                DesiredObject::Leader(_) if !is_set => {
-                    Some(json!({"annotations": {DELETION_COST: LEADER_COST}}))
+                DesiredState::Leader(_) if !is_set => {
+                    Some(json!({"annotations": {DELETION_COST: LEADER_DELETION_COST}}))
                 }
-                DesiredObject::NotLeader(_) if is_set => Some(json!({"annotations": {DELETION_COST: null}})),
-                DesiredObject::Leader(_) | DesiredObject::NotLeader(_) => None,
+                DesiredState::NotLeader(_) if is_set => Some(json!({"annotations": {DELETION_COST: null}})),
+                DesiredState::Leader(_) | DesiredState::NotLeader(_) => None,
             });
         };
         let is_set = map_value(observed.labels.as_ref(), key) == Some(LEADER);
@@ -213,21 +214,21 @@ impl PodField {
         }
         let newest = if annotated_election == Some(election) { term_of(observed, term_key) } else { None };
         match desired {
-            DesiredObject::Leader(term) => match newest {
+            DesiredState::Leader(term) => match newest {
                 Some(newer) if newer > term => Err(newer_term_error("this pod", newer, term)),
                 Some(same) if same == term && is_set => Ok(None),
                 Some(_) | None => Ok(Some(json!({"labels": {key: LEADER},
                     "annotations": {term_key: term.to_string(), election_key: election}}))),
             },
-            DesiredObject::NotLeader(None) => Ok(is_set.then(|| json!({"labels": {key: null}}))),
+            DesiredState::NotLeader(None) => Ok(is_set.then(|| json!({"labels": {key: null}}))),
             // Write the term even if there is no label to remove. That changes the resource version, so a delayed
             // request to set the label fails.
-            DesiredObject::NotLeader(Some(term)) if is_set || newest < Some(term) => {
+            DesiredState::NotLeader(Some(term)) if is_set || newest < Some(term) => {
                 let newest = newest.unwrap_or_default().max(term);
                 Ok(Some(json!({"labels": {key: null},
                     "annotations": {term_key: newest.to_string(), election_key: election}})))
             }
-            DesiredObject::NotLeader(Some(_)) => Ok(None),
+            DesiredState::NotLeader(Some(_)) => Ok(None),
         }
     }
 }

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::PublisherContext;
 use super::follow::{
-    DesiredObject, Publisher, ReconcileResults, forward_after_routing, run_publisher, until_attempted,
+    DesiredState, Publisher, ReconcileResults, forward_after_routing, run_publisher, wait_until_attempted,
     wait_until_in_sync,
 };
 use super::mirror::LeasePublisher;
@@ -31,8 +31,8 @@ pub(super) async fn publish(
     alarm: DeadlineTimer,
     shutdown: &CancellationToken,
 ) {
-    let desired = watch::Sender::new(DesiredObject::NotLeader(None));
-    let desired_routing = watch::Sender::new(DesiredObject::NotLeader(None));
+    let desired = watch::Sender::new(DesiredState::NotLeader(None));
+    let desired_routing = watch::Sender::new(DesiredState::NotLeader(None));
     let mut publishers = Publishers { context, desired, desired_routing, results: Vec::new() };
     let tasks = publishers.create_tasks(settings);
     let lifecycle = async {
@@ -49,9 +49,9 @@ pub(super) async fn publish(
 struct Publishers {
     context: Rc<PublisherContext>,
     /// The desired state of the objects that show the lease holder.
-    desired: watch::Sender<DesiredObject>,
+    desired: watch::Sender<DesiredState>,
     /// The desired state of the objects that route traffic. These name a leader only while its work is ready.
-    desired_routing: watch::Sender<DesiredObject>,
+    desired_routing: watch::Sender<DesiredState>,
     /// The latest attempt of each publisher.
     results: Vec<ReconcileResults>,
 }
@@ -86,7 +86,7 @@ impl Publishers {
     fn add_publisher(
         &mut self,
         publisher: impl Publisher + 'static,
-        desired: watch::Receiver<DesiredObject>,
+        desired: watch::Receiver<DesiredState>,
     ) -> Task {
         let (sender, results) = watch::channel(None);
         self.results.push(results);
@@ -113,8 +113,8 @@ impl Publishers {
             let soft = claim.map(|claim| claim.soft).filter(|&soft| now.is_before(soft));
             let is_leading = soft.is_some();
             let leader_if = |condition: bool| match open {
-                Some(term) if condition => DesiredObject::Leader(term),
-                Some(_) | None => DesiredObject::NotLeader(last),
+                Some(term) if condition => DesiredState::Leader(term),
+                Some(_) | None => DesiredState::NotLeader(last),
             };
             self.set_desired(leader_if(is_leading), leader_if(is_leading && election.is_serving(now)));
             tokio::select! {
@@ -124,7 +124,7 @@ impl Publishers {
                     Some(GateCommand::Open(term)) => (open, last) = (Some(term), Some(term)),
                     Some(GateCommand::Close(_, done)) => {
                         open = None;
-                        self.set_desired(DesiredObject::NotLeader(last), DesiredObject::NotLeader(last));
+                        self.set_desired(DesiredState::NotLeader(last), DesiredState::NotLeader(last));
                         self.acknowledge(done);
                     }
                 },
@@ -137,14 +137,14 @@ impl Publishers {
     /// Waits for the first attempt to withdraw the last leadership, which may take longer than the release waits.
     async fn finish_withdrawal(&self) {
         let goal = *self.desired.borrow();
-        if let DesiredObject::NotLeader(Some(_)) = goal {
+        if let DesiredState::NotLeader(Some(_)) = goal {
             for mut publisher in self.results.clone() {
-                until_attempted(&mut publisher, goal).await;
+                wait_until_attempted(&mut publisher, goal).await;
             }
         }
     }
 
-    fn set_desired(&self, desired: DesiredObject, desired_routing: DesiredObject) {
+    fn set_desired(&self, desired: DesiredState, desired_routing: DesiredState) {
         self.desired_routing
             .send_if_modified(|now| std::mem::replace(now, desired_routing) != desired_routing);
         self.desired.send_if_modified(|now| std::mem::replace(now, desired) != desired);

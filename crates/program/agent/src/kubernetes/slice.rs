@@ -15,7 +15,7 @@ use kube::api::{Api, ObjectMeta};
 use quorate_runtime::{PublisherErrorKind, PublisherName};
 
 use super::PublisherContext;
-use super::follow::{DesiredObject, Publisher};
+use super::follow::{DesiredState, Publisher};
 use super::object::{
     MIN_RESYNC_INTERVAL, TERM_ANNOTATION, annotations, check_owner, map_value, owner_references,
     pod_reference, publish, term_of,
@@ -56,7 +56,7 @@ pub(super) struct EndpointSlicePublisher {
     /// The cached slices, in the order of [`IpFamily::BOTH`].
     observed: [Option<EndpointSlice>; 2],
     /// The desired state at the time when `observed` was cached.
-    last_desired: Option<DesiredObject>,
+    last_desired: Option<DesiredState>,
 }
 
 impl EndpointSlicePublisher {
@@ -91,7 +91,7 @@ impl EndpointSlicePublisher {
         &mut self,
         family: IpFamily,
         ports: &[EndpointPort],
-        desired: DesiredObject,
+        desired: DesiredState,
     ) -> Result<(), RequestError> {
         let name = format!("{}-{}", self.service, family.as_str().to_lowercase());
         let cached = self.observed[family as usize].take();
@@ -127,19 +127,19 @@ impl EndpointSlicePublisher {
         family: IpFamily,
         ports: &[EndpointPort],
         observed: &EndpointSlice,
-        desired: DesiredObject,
+        desired: DesiredState,
     ) -> Result<Option<EndpointSlice>, RequestError> {
         let PublisherContext { pod, election, .. } = &*self.context;
         let what = format!("the EndpointSlice {name}");
         let written_term = term_of(&observed.metadata, TERM_ANNOTATION);
         let is_own = has_pod_endpoint(observed, &pod.name);
         let (term, endpoints) = match desired {
-            DesiredObject::Leader(term) => (term, self.endpoints(family)),
+            DesiredState::Leader(term) => (term, self.endpoints(family)),
             // Leave a slice alone once a new leader has written its term. Clear a slice that names this pod,
             // even if an earlier process in the pod wrote it.
-            DesiredObject::NotLeader(Some(term)) if is_own || written_term < Some(term) => (term, Vec::new()),
-            DesiredObject::NotLeader(None) if is_own => (written_term.unwrap_or_default(), Vec::new()),
-            DesiredObject::NotLeader(_) => return Ok(None),
+            DesiredState::NotLeader(Some(term)) if is_own || written_term < Some(term) => (term, Vec::new()),
+            DesiredState::NotLeader(None) if is_own => (written_term.unwrap_or_default(), Vec::new()),
+            DesiredState::NotLeader(_) => return Ok(None),
         };
         check_owner(&observed.metadata, &what, election, MANAGED_BY, !observed.endpoints.is_empty(), term)?;
         let is_up_to_date = written_term == Some(term)
@@ -181,10 +181,9 @@ impl Publisher for EndpointSlicePublisher {
         PublisherName::EndpointSlice
     }
 
-    async fn reconcile(&mut self, desired: DesiredObject) -> Result<(), RequestError> {
+    async fn reconcile(&mut self, desired: DesiredState) -> Result<(), RequestError> {
         // Drop the cache in a new term, because other leaders may have written meanwhile.
-        if self.last_desired.replace(desired) != Some(desired) && matches!(desired, DesiredObject::Leader(_))
-        {
+        if self.last_desired.replace(desired) != Some(desired) && matches!(desired, DesiredState::Leader(_)) {
             self.observed = [None, None];
         }
         let (ports, families) = self.ports_and_families().await?;

@@ -51,7 +51,7 @@ pub(super) fn allow_eviction(
 }
 
 /// Undoes [`allow_eviction`]. Volumes that were listed since then stay.
-pub(crate) fn undo_eviction(metadata: &mut Object) {
+pub(crate) fn undo_allow_eviction(metadata: &mut Object) {
     let Some(Value::Object(annotations)) = metadata.get_mut("annotations") else { return };
     let Some(listed) = annotations.get(SAFE_TO_EVICT_ANNOTATION).and_then(Value::as_str) else { return };
     let own: Vec<&str> = listed.split(',').filter(|volume| *volume != PROGRAM_VOLUME).collect();

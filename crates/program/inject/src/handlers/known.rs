@@ -85,7 +85,7 @@ fn enum_field_unknown_to_0_2(handler: &Value) -> Option<(&'static str, &'static 
     all.find(|(action, field)| ENUM_FIELDS_SINCE_0_3.contains(field) && handler[action].get(field).is_some())
 }
 
-fn fields_within(field: &str) -> &'static [&'static str] {
+fn known_subfields(field: &str) -> &'static [&'static str] {
     match field {
         "exec" => &["command"],
         "httpGet" => &["scheme", "host", "port", "path", "httpHeaders", "protocol"],
@@ -106,7 +106,7 @@ fn remove_unknown(value: &mut Value, known: &[&str]) -> Vec<String> {
         Value::Object(map) => map.retain(|name, inner| {
             let is_known = known.contains(&name.as_str());
             if is_known {
-                let within = remove_unknown(inner, fields_within(name));
+                let within = remove_unknown(inner, known_subfields(name));
                 paths.extend(within.iter().map(|path| format!("{name}.{path}")));
             } else {
                 paths.push(name.escape_default().to_string());

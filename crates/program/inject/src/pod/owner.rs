@@ -67,7 +67,9 @@ pub(super) fn workload(pod: &Value, owners: &[Value]) -> Result<Workload, String
         ("ReplicaSet", Some(("apps", "Deployment", name)), _) => (Kind::Deployment, name),
         ("ReplicaSet", Some((.., name)), [_, rollout]) => rollout_workload(name, rollout)?,
         ("Job", Some(("batch", "CronJob", name)), _) => (Kind::CronJob, name),
-        ("Job", None, _) if is_of_cron_job(controller) => return Err("its Job has lost its CronJob".into()),
+        ("Job", None, _) if is_created_by_cron_job(controller) => {
+            return Err("its Job has lost its CronJob".into());
+        }
         ("Job", None, _) => (Kind::Job, manifest_name(controller)),
         (kind, None, _) => return Err(format!("its {kind} has no owner")),
         (kind, Some((_, above, _)), _) => {
@@ -86,7 +88,7 @@ pub(super) fn desired_replicas(controller: &Value) -> Option<u64> {
 
 /// Whether a Job's annotations show that a `CronJob` created it. A restore from a backup drops owner
 /// references, and a `CronJob` adopts no Jobs.
-fn is_of_cron_job(job: &Value) -> bool {
+fn is_created_by_cron_job(job: &Value) -> bool {
     let marks = ["batch.kubernetes.io/cronjob-scheduled-timestamp", "cronjob.kubernetes.io/instantiate"];
     marks.iter().any(|mark| job["metadata"]["annotations"][mark].is_string())
 }

@@ -36,7 +36,7 @@ impl Backoff {
 
     /// Returns the next delay, after work that ran for `run_time`. A run longer than the maximum delay resets
     /// the backoff first.
-    pub fn after(&mut self, run_time: Duration) -> Duration {
+    pub fn next_delay(&mut self, run_time: Duration) -> Duration {
         self.reset_after(run_time);
         let pause = self.next;
         self.next = (pause * 2).min(self.longest);
@@ -52,7 +52,7 @@ mod tests {
     fn backoff_doubles_and_resets_after_long_run() {
         let seconds = Duration::from_secs;
         let mut pause = Backoff::new(seconds(1), seconds(5));
-        let pauses: Vec<_> = [0, 1, 2, 5, 6, 0].map(|run_time| pause.after(seconds(run_time))).to_vec();
+        let pauses: Vec<_> = [0, 1, 2, 5, 6, 0].map(|run_time| pause.next_delay(seconds(run_time))).to_vec();
         assert_eq!(pauses, [1, 2, 4, 5, 1, 2].map(seconds));
     }
 }

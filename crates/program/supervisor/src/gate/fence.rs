@@ -38,7 +38,7 @@ impl KillTimer {
     pub(super) fn new(kind: Watchdog, deadline_sender: DeadlineSender) -> io::Result<Self> {
         let sigkill = SigevNotify::SigevSignal { signal: Signal::SIGKILL, si_value: 0 };
         let timer = match kind {
-            Watchdog::Kill if is_without_timer() => None,
+            Watchdog::Kill if is_timer_disabled_by_test() => None,
             Watchdog::Kill => Some(Timer::new(ClockId::CLOCK_BOOTTIME, SigEvent::new(sigkill))?),
             Watchdog::None | Watchdog::Exit => None,
         };
@@ -90,7 +90,7 @@ impl KillTimer {
 }
 
 /// Whether a test has disabled the timer, to imitate a cgroup v1 freezer, which delays the timer's SIGKILL.
-fn is_without_timer() -> bool {
+fn is_timer_disabled_by_test() -> bool {
     cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_FENCE_WITHOUT_TIMER").is_some()
 }
 

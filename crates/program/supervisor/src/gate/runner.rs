@@ -144,7 +144,7 @@ struct Runner {
     forwarded_signals: ForwardedSignals,
     spawner: Spawner,
     kill_timer: KillTimer,
-    alarm: DeadlineTimer,
+    wakeup_timer: DeadlineTimer,
     policy: Policy,
     /// Whether the command has been started for any term.
     has_started: bool,
@@ -174,7 +174,7 @@ impl Runner {
         Ok(Self {
             spawner: Spawner::new(Rc::clone(&plan), Rc::clone(&link), quota)?,
             kill_timer: KillTimer::new(plan.watchdog, deadline_sender)?,
-            alarm: DeadlineTimer::new()?,
+            wakeup_timer: DeadlineTimer::new()?,
             forwarded_signals: ForwardedSignals::new()?,
             policy: Policy::new(Rc::clone(&plan), Rc::clone(&link), shutdown, outcome_sender),
             has_started: false,
@@ -284,7 +284,7 @@ impl Runner {
                 // Stop checking work that is ending. A hanging check would count as a remaining process.
                 (health_failure, probe_failure) = (Box::pin(pending()), Box::pin(pending()));
             } else {
-                leader_run.work.rights.check(now);
+                leader_run.work.signal_permission.check(now);
             }
             if !leader_run.work.was_killed() {
                 self.spawner.apply_cpu_quota();
@@ -296,7 +296,7 @@ impl Runner {
                 () = self.spawner.children.changed() => {}
                 _ = deadline_changes.changed() => {}
                 // If the kernel refuses the timer, this loop checks again at once.
-                fired = self.alarm.wait(next_wakeup, now) => drop(fired),
+                fired = self.wakeup_timer.wait(next_wakeup, now) => drop(fired),
                 signal = self.forwarded_signals.next() => leader_run.forward(signal, &self.policy.shutdown),
                 why = &mut health_failure => {
                     self.link.report(Report::Unhealthy(term, FailureCause::HealthCheck));
@@ -355,7 +355,8 @@ impl Runner {
         let mut command_exit = CommandExit::record(&self.plan, &self.link, &work, reason, Some(&lease));
         let mut close_confirmations = lease.close_confirmations;
         if command_exit.reason.is_none() && close_confirmations.is_empty() && !command_exit.was_signalled {
-            close_confirmations.extend(self.keep_lease(work.started_at, &mut command_exit).await);
+            close_confirmations
+                .extend(self.keep_lease_for_min_hold(work.started_at, &mut command_exit).await);
         }
         if let Some(outcome) = self.policy.outcome_of(&command_exit) {
             self.policy.exit_with(outcome);
@@ -374,7 +375,7 @@ impl Runner {
     /// that start the same job a moment later then see a leader. Returns early after a stop signal, or when the
     /// leadership ends. In the latter case, the caller must confirm through the returned sender that the work
     /// has stopped.
-    async fn keep_lease(
+    async fn keep_lease_for_min_hold(
         &mut self,
         started_at: Moment,
         command_exit: &mut CommandExit,
@@ -425,8 +426,17 @@ impl Runner {
 
     /// Supervises a command that runs on every candidate, until the election has ended and all processes have exited.
     async fn run_promotable(&mut self, roles: RoleHooks) {
-        let Self { plan, link, gate_commands, forwarded_signals, alarm, kill_timer, spawner, policy, .. } =
-            self;
+        let Self {
+            plan,
+            link,
+            gate_commands,
+            forwarded_signals,
+            wakeup_timer,
+            kill_timer,
+            spawner,
+            policy,
+            ..
+        } = self;
         let mut deadline_changes = link.leadership().deadline_changes();
         let mut process = PromotableProcess::new(Rc::clone(plan), Rc::clone(link), roles, spawner);
         loop {
@@ -447,7 +457,7 @@ impl Runner {
                 _ = deadline_changes.changed() => {}
                 () = policy.shutdown.cancelled(), if !process.is_draining() => {}
                 // If the kernel refuses the timer, this loop checks again at once.
-                fired = alarm.wait(next_wakeup, now.at) => drop(fired),
+                fired = wakeup_timer.wait(next_wakeup, now.at) => drop(fired),
                 signal = forwarded_signals.next() => process.forward(signal, policy),
                 why = &mut process.health_failure => process.handle_unhealthy(&why, spawner, policy),
             }

@@ -35,7 +35,7 @@ use tokio::net::unix::pipe;
 use crate::processes;
 
 /// The flag that is added to a signal's number in the pipe if the container runtime has sent the signal.
-const FROM_RUNTIME: u8 = 0x80;
+const FROM_CONTAINER_RUNTIME_FLAG: u8 = 0x80;
 
 static CONTAINER_STOP: OnceLock<Signal> = OnceLock::new();
 
@@ -168,7 +168,7 @@ impl StopSender {
             return;
         }
         // Stop signals are too few to fill the pipe, so the write does not block.
-        let byte = signal as u8 + if is_from_runtime { FROM_RUNTIME } else { 0 };
+        let byte = signal as u8 + if is_from_runtime { FROM_CONTAINER_RUNTIME_FLAG } else { 0 };
         let write = |mut pipe: &PipeWriter| pipe.write_all(&[byte]).is_ok();
         if !(is_stop && self.pipe.as_ref().is_some_and(write)) {
             // Ignore errors, because the elector may be exiting.
@@ -275,8 +275,8 @@ async fn forwarded(guardian: &mut Option<pipe::Receiver>) -> ReceivedSignal {
             *guardian = None;
             break;
         };
-        if let Ok(signal) = Signal::try_from(i32::from(byte & !FROM_RUNTIME)) {
-            if byte & FROM_RUNTIME != 0 {
+        if let Ok(signal) = Signal::try_from(i32::from(byte & !FROM_CONTAINER_RUNTIME_FLAG)) {
+            if byte & FROM_CONTAINER_RUNTIME_FLAG != 0 {
                 CONTAINER_STOP.get_or_init(|| signal);
             }
             return ReceivedSignal { signal, route: SignalRoute::Guardian, is_from_outside: false };

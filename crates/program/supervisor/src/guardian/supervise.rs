@@ -75,7 +75,7 @@ impl Supervisor {
 
     /// Configures this process to supervise one command of an election set. If it may not kill the work, it then
     /// kills its parent instead of exiting.
-    pub(super) fn in_set(self) -> Self {
+    pub(super) fn for_set_command(self) -> Self {
         Self { last_resort: LastResort::KillParent(self.parent), ..self }
     }
 

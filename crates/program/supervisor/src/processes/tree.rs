@@ -13,7 +13,7 @@ use rustix::process::{getpriority_process, setpriority_process};
 /// The names of shells, which put a trap off until their foreground command has ended.
 const SHELLS: [&str; 7] = ["sh", "ash", "bash", "dash", "ksh", "mksh", "zsh"];
 /// The names of init programs and wrappers that only wait for their child, and so use no CPU time.
-const IDLE_PARENTS: [&str; 6] = ["tini", "dumb-init", "docker-init", "catatonit", "sudo", "timeout"];
+const IDLE_WRAPPER_PROGRAMS: [&str; 6] = ["tini", "dumb-init", "docker-init", "catatonit", "sudo", "timeout"];
 
 /// The processes to which a signal was sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -222,7 +222,7 @@ impl ProcStatus {
     }
 
     fn is_idle_parent(&self) -> bool {
-        SHELLS.iter().chain(&IDLE_PARENTS).any(|name| *name == self.name)
+        SHELLS.iter().chain(&IDLE_WRAPPER_PROGRAMS).any(|name| *name == self.name)
     }
 
     fn parse(status: &str) -> Option<Self> {

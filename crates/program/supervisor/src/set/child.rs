@@ -326,7 +326,7 @@ impl ElectionCommand {
 
     /// Hands over after a child process has exited or failed to start, and delays the next start by the backoff.
     fn back_off(&mut self, run_time: Duration, has_failed: bool) {
-        let pause = self.backoffs.exit.after(run_time);
+        let pause = self.backoffs.exit.next_delay(run_time);
         self.next_start = clock::now().at.plus(pause);
         self.election.report(Report::HandOver { pause, has_failed, backoffs: self.backoffs });
         tracing::debug!(

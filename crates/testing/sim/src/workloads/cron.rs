@@ -73,7 +73,7 @@ pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<Obstacle> {
     world.history().job_starts[index].span.end = time::now();
     world.history().job_starts[index].obstacle = obstacle;
     if let Some(run) = run {
-        let hold = acquire.hold_after(time::now().saturating_sub(began), once::DEFAULT_HOLD);
+        let hold = acquire.min_hold_after_wait(time::now().saturating_sub(began), once::DEFAULT_HOLD);
         run_and_hold(&process, &handle, run, job.duration, hold).await;
     }
     let has_left = set.end();

@@ -51,7 +51,7 @@ pub(in crate::candidate) struct Polls {
     /// Whether a poll waits to be sent, because too many polls were in flight when it was due.
     is_queued: bool,
     /// How many polls notifications have caused since the last round.
-    notified: u8,
+    notified_poll_count: u8,
     /// The round-trip times of the last answered polls, the newest first.
     round_trips: Option<[Duration; MAX_ROUND_TRIPS]>,
 }
@@ -162,8 +162,8 @@ impl Polls {
     /// Counts a poll that a release notification causes. Returns `false` if the limit for this round has been
     /// reached.
     pub fn try_count_notified_poll(&mut self) -> bool {
-        let is_admitted = self.notified < MAX_NOTIFIED_POLLS;
-        self.notified += u8::from(is_admitted);
+        let is_admitted = self.notified_poll_count < MAX_NOTIFIED_POLLS;
+        self.notified_poll_count += u8::from(is_admitted);
         is_admitted
     }
 
@@ -199,7 +199,7 @@ impl Polls {
     /// Abandons the polls that were sent at or before `overdue`. Returns `true` if the voter has failed: a
     /// poll was abandoned, and no later poll was answered.
     pub(super) fn begin_round(&mut self, overdue: Moment) -> bool {
-        self.notified = 0;
+        self.notified_poll_count = 0;
         let mut has_failed = false;
         while let Some(sent) = self.in_flight.first().copied().filter(|sent| sent.is_at_or_before(overdue)) {
             self.in_flight.remove(0);

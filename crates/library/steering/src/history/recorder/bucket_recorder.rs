@@ -58,7 +58,7 @@ pub(super) struct BucketRecorder {
     /// candidate would otherwise keep rereading.
     has_legacy_peer: bool,
     /// How often the history has been read since the last election event.
-    reads: u32,
+    reads_since_event: u32,
     pub(super) due: Option<Moment>,
     /// The extra delay before a read, which grows with the number of members in the set.
     pub(super) extra_read_delay: Duration,
@@ -83,7 +83,7 @@ impl BucketRecorder {
     pub(super) fn remove(&mut self, handle: &SteeringHandle) {
         let election = &handle.candidate_info().election;
         let Some(handles) = self.elections.get_mut(election) else { return };
-        handles.retain(|other| !other.is(handle));
+        handles.retain(|other| !other.is_same_candidate(handle));
         if handles.is_empty() {
             self.elections.remove(election);
             self.churn_trackers.remove(election);
@@ -160,7 +160,7 @@ impl BucketRecorder {
             clock::now().at.plus(if only_reads { READ_DELAY + self.extra_read_delay } else { WRITE_DELAY });
         let before = if only_reads && self.elections.len() <= 1 { None } else { self.due };
         self.due = Some(before.map_or(due, |before| before.earliest(due)));
-        self.reads = 0;
+        self.reads_since_event = 0;
     }
 
     fn queue(&mut self, tenure: Tenure) {
@@ -174,7 +174,7 @@ impl BucketRecorder {
 
     /// Writes this process's new history entries, reads and repairs the bucket, and schedules the next call.
     pub(super) async fn write(&mut self, note_store: &NoteStore, bucket: Bucket, grace: Duration) {
-        let latest = self.latest(bucket);
+        let latest = self.tenures_per_election(bucket);
         let responses = self.exchange(note_store, bucket, grace).await;
         self.churn_trackers.on_read(note_store.is_quorum(&responses));
         if !note_store.is_quorum(&responses) {
@@ -209,9 +209,10 @@ impl BucketRecorder {
         if !has_room {
             self.churn_trackers.on_full_bucket();
         }
-        self.reads += 1;
+        self.reads_since_event += 1;
         let max_rereads = if bucket == Bucket::Singles { MAX_REREADS } else { MAX_SET_REREADS };
-        let is_late = self.publish_history(history, &elected) && has_room && self.reads <= max_rereads;
+        let is_late =
+            self.publish_history(history, &elected) && has_room && self.reads_since_event <= max_rereads;
         // The leader rewrites history entries that voters have lost. A paused election has no leader, so every
         // candidate does that.
         let should_repair =
@@ -222,7 +223,7 @@ impl BucketRecorder {
             RESYNC_INTERVAL
         });
         let wait = if is_late || !elected.is_empty() {
-            Some(READ_DELAY * self.reads + self.extra_read_delay)
+            Some(READ_DELAY * self.reads_since_event + self.extra_read_delay)
         } else {
             resync_interval
         };
@@ -247,7 +248,7 @@ impl BucketRecorder {
     }
 
     /// How many leaderships of each election the recorder keeps.
-    fn latest(&self, bucket: Bucket) -> usize {
+    fn tenures_per_election(&self, bucket: Bucket) -> usize {
         let share = MAX_SINGLE_ELECTION_TENURES / self.elections.len().max(1);
         if bucket == Bucket::Singles { share.clamp(MAX_PER_ELECTION, MAX_NOTES) } else { MAX_PER_ELECTION }
     }
@@ -261,7 +262,7 @@ impl BucketRecorder {
                 .await;
         }
         let names = self.elections.keys().cloned().collect();
-        let own = &Selection::Elections { names, latest: self.latest(bucket) };
+        let own = &Selection::Elections { names, latest: self.tenures_per_election(bucket) };
         let write = |to: Bucket| note_store.exchange_within(move |scope| to.key(scope, own), &notes, grace);
         let for_rival = (self.has_legacy_peer && !notes.is_empty()).then(|| write(Bucket::Legacy));
         join(write(bucket), OptionFuture::from(for_rival)).await.0
@@ -302,7 +303,7 @@ impl BucketRecorder {
         let latest_of = |one: &[Note], other: &[Note]| -> Vec<Note> {
             let ours = |note: &&Note| election_of(note).is_some_and(|name| self.elections.contains_key(name));
             let mut tenures = parse_tenures(one.iter().chain(other).filter(ours));
-            take_excess(&mut tenures, self.latest(bucket), bucket.capacity());
+            take_excess(&mut tenures, self.tenures_per_election(bucket), bucket.capacity());
             tenures.iter().map(Tenure::note).collect()
         };
         let mut other_bucket_notes = latest_of(read, &self.other_bucket_notes);
@@ -325,7 +326,7 @@ impl BucketRecorder {
         let split = self.elections.iter().filter(|(election, handles)| {
             let mut leaders = handles.iter().filter(|one| !one.holds(now)).filter_map(|one| one.leader(now));
             self.pending_lookups.contains(*election)
-                || self.reads <= MAX_REREADS && had_notes.contains(election.as_str())
+                || self.reads_since_event <= MAX_REREADS && had_notes.contains(election.as_str())
                 || leaders.any(|leader| !recorded.contains(&(*election, leader.term)))
         });
         split.map(|(election, _)| election.clone()).collect()

@@ -355,7 +355,7 @@ impl ClusterModel {
     fn steer(&mut self, process: &mut Process, revision: usize) -> Option<WorkState> {
         let now = self.now;
         let lease = self.voters.lease.as_ref();
-        let has_request = self.voters.request.is_some();
+        let has_switchover = self.voters.request.is_some();
         let led_for =
             lease.map_or(Duration::ZERO, |lease| now.observer_elapsed(lease.since.latest(process.begun)));
         let own_work = lease.filter(|lease| lease.id == process.status.id).map(|lease| {
@@ -369,7 +369,7 @@ impl ClusterModel {
                 state_for,
                 ready_after: (state == WorkState::Ready).then(|| led_for.saturating_sub(state_for)),
                 is_switchover_target: lease.is_switchover_target,
-                has_request,
+                has_switchover,
             }
         });
         let leader = lease.map(|lease| {
@@ -380,8 +380,8 @@ impl ClusterModel {
             leader,
             led_for,
             is_leader_late: false,
-            is_closed: false,
-            has_request,
+            is_paused_or_inert: false,
+            has_switchover,
         };
         let state = own_work.and_then(|work| work.state);
         let ledger = process.rollout.ledger().cloned();
@@ -411,7 +411,7 @@ impl ClusterModel {
         if own_work.is_some() && process.rollout.ledger() != ledger.as_ref() {
             self.voters.last_notified = now;
         }
-        if let Some(wanted) = wanted.filter(|_| !has_request) {
+        if let Some(wanted) = wanted.filter(|_| !has_switchover) {
             self.request(&process.status.identity, wanted);
         }
         state
@@ -444,7 +444,7 @@ impl ClusterModel {
             is_paused: false,
             switchover: self.voters.request.as_ref(),
             contenders: &Contenders::new(me, process.others.iter()),
-            order: BalanceAction::Campaign,
+            balance_action: BalanceAction::Campaign,
             leads,
             is_switchover_target: false,
             may_fail_back: false,

@@ -72,7 +72,7 @@ impl Inventory {
         let waiting = self
             .last_tenures
             .keys()
-            .filter(|name| self.last_set(name).is_some() || self.ended_by_pause(name));
+            .filter(|name| self.probable_set_index(name).is_some() || self.ended_by_pause(name));
         let names = recorded.chain(waiting).chain(&self.stored.scanned_names).chain(self.candidates.keys());
         let names: BTreeSet<&str> = names.chain(&self.paused).map(String::as_str).collect();
         names.into_iter().collect()
@@ -105,7 +105,7 @@ impl Inventory {
 
     /// The index of the set that this election probably belongs to, because a candidate of that set led it last.
     /// Voters do not store which elections a set has.
-    pub(super) fn last_set(&self, election: &str) -> Option<usize> {
+    pub(super) fn probable_set_index(&self, election: &str) -> Option<usize> {
         if self.candidates.contains_key(election) {
             return None;
         }

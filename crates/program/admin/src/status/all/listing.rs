@@ -172,8 +172,11 @@ fn sets_of<'a>(reports: &[ElectionSummary], inventory: &'a Inventory) -> Vec<Opt
     };
     let complete: Vec<bool> = sets.iter().enumerate().map(is_complete).collect();
     let set = |(report, known): (&ElectionSummary, &Option<usize>)| {
-        let guess =
-            || inventory.last_set(&report.election).filter(|index| complete.get(*index) == Some(&false));
+        let guess = || {
+            inventory
+                .probable_set_index(&report.election)
+                .filter(|index| complete.get(*index) == Some(&false))
+        };
         sets.get(known.or_else(guess)?)
     };
     reports.iter().zip(&known).map(set).collect()

@@ -21,9 +21,9 @@ use crate::kubernetes::object::wall_time;
 
 /// The most Events of one reason in a [`RATE_LIMIT_PERIOD`]: more than a single election makes, and about a screen of `kubectl
 /// describe`.
-const MAX_PER_REASON: u32 = 30;
+const MAX_EVENTS_PER_REASON: u32 = 30;
 const RATE_LIMIT_PERIOD: Duration = Duration::from_mins(1);
-/// The capacity of the Event queue: enough for four reasons that each reach [`MAX_PER_REASON`] at once.
+/// The capacity of the Event queue: enough for four reasons that each reach [`MAX_EVENTS_PER_REASON`] at once.
 const QUEUE_CAPACITY: usize = 128;
 
 /// An Event that waits to be written.
@@ -110,7 +110,7 @@ impl RateLimit {
         if now.observer_elapsed(*started_at) >= RATE_LIMIT_PERIOD {
             (*started_at, *count) = (now, 0);
         }
-        let is_admitted = *count < MAX_PER_REASON;
+        let is_admitted = *count < MAX_EVENTS_PER_REASON;
         if is_admitted {
             *count += 1;
         } else {

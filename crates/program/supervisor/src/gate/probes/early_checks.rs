@@ -28,7 +28,7 @@ impl<'a> EarlyChecks<'a> {
     }
 
     /// Returns when a check has passed. After a cancellation, the next call goes on with the delay reached so far.
-    pub(super) async fn until_passed(&mut self) {
+    pub(super) async fn wait_until_passed(&mut self) {
         loop {
             tokio::time::sleep(self.delay).await;
             self.delay = self.delay.saturating_mul(2).min(self.max_delay);

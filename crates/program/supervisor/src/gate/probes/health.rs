@@ -91,7 +91,7 @@ impl HealthCheck {
             let next_check = tokio::time::sleep(self.interval);
             // The timeout cancels a running early check, so that it neither delays nor overlaps the regular one.
             if let Some(early) = &mut early_checks
-                && tokio::time::timeout(self.interval, early.until_passed()).await.is_ok()
+                && tokio::time::timeout(self.interval, early.wait_until_passed()).await.is_ok()
             {
                 early_checks = None;
                 on_pass();

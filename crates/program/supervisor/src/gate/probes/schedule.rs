@@ -54,7 +54,7 @@ impl Lifecycle {
         if let Some(probe) = &self.startup
             && let Err(failure) = Schedule::after_initial_delay("startup", probe, handlers, started_at)
                 .await
-                .until_started()
+                .wait_until_started()
                 .await
         {
             return failure;
@@ -63,13 +63,13 @@ impl Lifecycle {
             let Some(probe) = &self.liveness else { return pending().await };
             Schedule::after_initial_delay("liveness", probe, handlers, started_at)
                 .await
-                .until_liveness_fails()
+                .wait_until_liveness_fails()
                 .await
         };
         let readiness = async {
             // Skip the initial delays of these probes, because their containers did not start with the work.
             for probe in &self.other_containers {
-                Schedule::new("other-container", probe, handlers).until_passed().await;
+                Schedule::new("other-container", probe, handlers).wait_until_passed().await;
             }
             let Some(probe) = &self.readiness else {
                 report(WorkState::Ready);
@@ -128,7 +128,7 @@ impl<'a> Schedule<'a> {
         Self::new(kind, probe, handlers)
     }
 
-    async fn until_started(mut self) -> Result<(), ProbeFailure> {
+    async fn wait_until_started(mut self) -> Result<(), ProbeFailure> {
         let allowance = self.probe.period.saturating_mul(self.probe.failure_threshold);
         let started_at = clock::now().at;
         loop {
@@ -143,7 +143,7 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    async fn until_liveness_fails(mut self) -> ProbeFailure {
+    async fn wait_until_liveness_fails(mut self) -> ProbeFailure {
         let mut ticks = ticks(self.probe.period);
         // Consume the first tick, which comes at once, so that the first attempt waits for a full period.
         ticks.tick().await;
@@ -154,7 +154,7 @@ impl<'a> Schedule<'a> {
         self.failure(FailureCause::LivenessProbe)
     }
 
-    async fn until_passed(&mut self) {
+    async fn wait_until_passed(&mut self) {
         loop {
             let pause = self.early_attempt().await;
             if self.prober.passed() > 0 {
@@ -177,7 +177,7 @@ impl<'a> Schedule<'a> {
     }
 
     async fn monitor_readiness(mut self, report: impl Fn(WorkState)) -> Infallible {
-        self.until_passed().await;
+        self.wait_until_passed().await;
         let election = self.election;
         let mut ticks = ticks(self.probe.period);
         ticks.tick().await;

@@ -21,7 +21,7 @@ pub(super) const PROBE_FIELDS: &[&str] = &[
 ];
 pub(super) const HOOK_FIELDS: &[&str] = &["exec", "httpGet", "tcpSocket", "sleep"];
 
-fn fields_within(field: &str) -> &'static [&'static str] {
+fn known_subfields(field: &str) -> &'static [&'static str] {
     match field {
         "exec" => &["command"],
         "httpGet" => &["scheme", "host", "port", "path", "httpHeaders", "protocol"],
@@ -39,7 +39,7 @@ pub(super) fn fields(value: &Value, known: &[&str]) -> Vec<String> {
         value.as_array().into_iter().flatten().flat_map(|item| fields(item, known)).collect();
     for (name, inner) in value.as_object().into_iter().flatten().filter(|(_, inner)| !inner.is_null()) {
         if known.contains(&name.as_str()) {
-            paths.extend(fields(inner, fields_within(name)).iter().map(|path| format!("{name}.{path}")));
+            paths.extend(fields(inner, known_subfields(name)).iter().map(|path| format!("{name}.{path}")));
         } else {
             paths.push(name.clone());
         }

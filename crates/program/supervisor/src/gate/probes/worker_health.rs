@@ -81,7 +81,7 @@ impl WorkerHealth {
         let helpers = HelperRunner { starter, task, environment: Vec::new() };
         let handlers = ProbeRunner { election: election.to_owned(), host, helpers };
         loop {
-            until_healthy(&check, &handlers).await;
+            wait_until_healthy(&check, &handlers).await;
             tracing::info!(%election, "the worker is healthy: campaigning");
             elections.set_worker_healthy(true);
             let started_at = clock::now().at;
@@ -90,7 +90,7 @@ impl WorkerHealth {
             let leads = elections.leads_any(now);
             elections.set_worker_healthy(false);
             if leads {
-                let pause = backoff.after(now.observer_elapsed(started_at));
+                let pause = backoff.next_delay(now.observer_elapsed(started_at));
                 tracing::warn!(%election, why, pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
                 tokio::time::sleep(pause).await;
             }
@@ -99,7 +99,7 @@ impl WorkerHealth {
 }
 
 /// Returns when a check has passed. Logs the first failure.
-async fn until_healthy(check: &HealthCheck, handlers: &ProbeRunner) {
+async fn wait_until_healthy(check: &HealthCheck, handlers: &ProbeRunner) {
     let election = &handlers.election;
     let mut prober = check.prober(handlers);
     let mut is_logged = false;

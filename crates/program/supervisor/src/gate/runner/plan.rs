@@ -67,7 +67,7 @@ impl Acquire {
     /// Shortens the default `--hold-at-least` of a job that has `waited` long to start. At least half
     /// remains, so that hosts that have waited equally long still see a leader.
     #[must_use]
-    pub fn hold_after(self, waited: Duration, hold: Duration) -> Duration {
+    pub fn min_hold_after_wait(self, waited: Duration, hold: Duration) -> Duration {
         let Self::Once { has_default_hold: true, .. } = self else { return hold };
         hold.saturating_sub(waited.saturating_sub(Self::MAX_WAIT_FOR_FULL_HOLD)).max(hold / 2)
     }

@@ -93,7 +93,7 @@ impl Policy {
 
     /// Shortens the default `--hold-at-least` of a job that has waited long for its first start.
     pub(super) fn shorten_min_hold(&mut self, waited: Duration) {
-        self.min_hold = self.plan.acquire.hold_after(waited, self.min_hold);
+        self.min_hold = self.plan.acquire.min_hold_after_wait(waited, self.min_hold);
     }
 
     /// Returns the outcome if this exit of the command also ends `exec`, and `None` if the candidate
@@ -139,7 +139,7 @@ impl Policy {
 
     /// Hands over after the command has exited. Returns the delay before the command may run again.
     pub(super) fn back_off(&mut self, command_exit: &CommandExit) -> Duration {
-        let pause = self.backoffs.exit.after(command_exit.run_time);
+        let pause = self.backoffs.exit.next_delay(command_exit.run_time);
         let has_failed = if command_exit.reason.is_some() {
             command_exit.was_killed
         } else {
@@ -151,7 +151,7 @@ impl Policy {
 
     /// Hands over after a start that failed after `took`. Returns the delay before the next start.
     pub(super) fn back_off_after_failed_start(&mut self, took: Duration) -> Duration {
-        let pause = self.backoffs.exit.after(took);
+        let pause = self.backoffs.exit.next_delay(took);
         self.hand_over(pause, true);
         pause
     }
@@ -172,7 +172,7 @@ impl Policy {
     }
 
     pub(super) fn resign_unhealthy(&mut self, work: &ProcessTree, why: &str) {
-        let pause = self.backoffs.health.after(clock::now().at.observer_elapsed(work.started_at));
+        let pause = self.backoffs.health.next_delay(clock::now().at.observer_elapsed(work.started_at));
         tracing::warn!(election = %self.link.name(), term = work.term, why,
             pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
         self.hand_over(pause, true);

@@ -267,7 +267,7 @@ impl PromotableProcess {
         }
         if self.promoted_term.is_some() {
             spawner.apply_cpu_quota();
-            work.rights.check(now.at);
+            work.signal_permission.check(now.at);
             policy.resign_if_stuck(work, now.at);
         }
     }

@@ -229,7 +229,7 @@ impl LeaderRun {
         policy: &mut Policy,
     ) {
         let now = clock::now().at;
-        let pause = policy.backoffs.exit.after(now.observer_elapsed(self.work.started_at));
+        let pause = policy.backoffs.exit.next_delay(now.observer_elapsed(self.work.started_at));
         tracing::warn!(election = %self.link.name(), term = self.lease.term,
             why = failure.why, pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
         self.work.has_failed_probe = true;

@@ -74,7 +74,7 @@ pub(super) struct ProcessTree {
     was_kill_denied: bool,
     is_stuck: bool,
     has_logged_survivors: bool,
-    pub(super) rights: SignalPermission,
+    pub(super) signal_permission: SignalPermission,
     /// The last forwarded signal that may have asked the command to stop, and when.
     forwarded: Option<(Signal, Moment)>,
 }
@@ -100,7 +100,7 @@ impl ProcessTree {
             was_kill_denied: false,
             is_stuck: false,
             has_logged_survivors: false,
-            rights: SignalPermission::new(term, now),
+            signal_permission: SignalPermission::new(term, now),
             forwarded: None,
         }
     }
@@ -137,7 +137,7 @@ impl ProcessTree {
 
     pub(super) fn request_stop(&mut self, stop_signal: Signal) {
         let is_refused = self.signal(stop_signal) == Err(Errno::EPERM);
-        self.rights.log_refused(usize::from(is_refused));
+        self.signal_permission.log_refused(usize::from(is_refused));
         // Resume the process, because a suspended process cannot handle the stop signal.
         let _ = self.signal(Signal::SIGCONT);
         tracing::debug!(
@@ -233,7 +233,7 @@ impl ProcessTree {
         // If `/proc` cannot be read, the leftover processes get no stop signal, and are killed later.
         let found = processes::find_descendants().unwrap_or_default();
         let due = self.stop_order.take_due(&found, max_depth, kill_deadline.kill_at, now);
-        self.rights.log_refused(processes::signal_each(&due, Some(stop_signal)).refused);
+        self.signal_permission.log_refused(processes::signal_each(&due, Some(stop_signal)).refused);
         // A suspended process cannot handle the stop signal.
         processes::signal_each(&due, Some(Signal::SIGCONT));
         if self.has_signalled_all && self.next_orphan_scan.is_some() {
@@ -264,7 +264,7 @@ impl ProcessTree {
         }
         // If /proc cannot be read, only the group is killed.
         let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
-        self.rights.log_refused(killed.refused);
+        self.signal_permission.log_refused(killed.refused);
         if self.killed.is_none() {
             self.was_kill_denied = killed.found > 0 && killed.unkillable.len() == killed.found;
             tracing::debug!(
