@@ -40,9 +40,9 @@ pub(super) struct ExecArguments {
     /// it under the same lease; exit: exit with its code; hold: keep leading without it [default: release]
     #[arg(long, env = "QUORATE_ON_EXIT", value_enum)]
     on_exit: Option<OnExitFlag>,
-    /// What to do if the command exits with an error, or fails a probe or hook. continue: follow --on-exit; exit: hand over
-    /// and exit with its exit code, so that a container restarts. With several elections, a failure in one does not end the others.
-    /// With --once, exit also skips the hold, so that a retry can begin
+    /// What to do if the command exits with an error, or fails a probe or hook. continue: follow --on-exit, but hand over
+    /// after a failed probe or hook; exit: hand over and exit with its exit code, so that a container restarts. With several
+    /// elections, a failure in one does not end the others. With --once, exit also skips the hold, so that a retry can begin
     #[arg(long, value_enum, default_value_t = OnFailureFlag::Continue)]
     #[arg(env = "QUORATE_ON_FAILURE", group = SINCE_0_2)]
     on_failure: OnFailureFlag,

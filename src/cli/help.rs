@@ -115,7 +115,7 @@ fn with_common_flags_first(command: Command) -> Command {
     })
 }
 
-/// `-h` has only the first example, and names the command that shows the `full_help` help.
+/// `-h` has only the first example, and names the command that shows the full help.
 fn with_short_help(command: Command, full_help: &str) -> Command {
     let long = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     let first = long.split("\n\n").next().unwrap_or_default();

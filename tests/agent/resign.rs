@@ -229,7 +229,7 @@ fn unauthorized_resign_and_switchover_are_forbidden() {
         });
         stream.set_nonblocking(false).unwrap();
         let (code, response) = send_request_over(stream, request, &[]);
-        assert!(code == 403 && response.contains("must come from this host"), "{request}: {response}");
+        assert!(code == 403 && response.contains("only this host"), "{request}: {response}");
     }
     assert_eq!((leader.leads(), leader.term()), (true, term));
     let refusals = || count(&leader.log(), "asked to resign, and refused");

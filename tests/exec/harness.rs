@@ -284,10 +284,10 @@ impl Process {
     }
 }
 
-/// The processes that `heartbeat_command.py` consists of.
+/// The processes that `beater.py` consists of.
 pub const TREE_MEMBERS: [&str; 4] = ["command", "child", "orphan", "apart"];
 
-/// A line of shell that becomes `heartbeat_command.py`.
+/// A line of shell that becomes `beater.py`.
 pub fn heartbeat_command(arguments: &str) -> String {
     format!("exec python3 {}/tests/exec/beater.py {arguments}", env!("CARGO_MANIFEST_DIR"))
 }

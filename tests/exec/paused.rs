@@ -10,7 +10,7 @@ use quorate_testkit::process::{Process, stdout_of};
 use crate::LONG_TTL;
 use crate::harness::{ExecFixture, quorate_with_long_timeout};
 
-/// Work that takes this long to stop. Its file `is_working.IDENTITY.ELECTION` has text until it has stopped.
+/// Work that takes this long to stop. Its file `works.IDENTITY.ELECTION` has text until it has stopped.
 fn work(seconds: u32) -> String {
     format!(
         r#"file="works.$QUORATE_IDENTITY.$QUORATE_ELECTION"

@@ -219,7 +219,7 @@ impl Connector {
                 "name the Sentinels, whose usual port is 26379, or write redis:// for this server alone",
             ),
             "standalone" => return not_a_cluster_node_error(),
-            _ => ("the response to HELLO has an unknown server mode", "connect to Redis or Valkey itself"),
+            _ => ("HELLO names no known mode", "connect to Redis or Valkey itself"),
         };
         VoterError::new(VoterErrorKind::Cluster).with_problem(what).with_remedy(remedy)
     }

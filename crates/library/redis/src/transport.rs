@@ -27,7 +27,8 @@ const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// its maximum of requests in flight.
 const BUDGET_LIMIT: usize = 8 * MAX_RESPONSE_BYTES;
 /// The advice for a connection that is closed early, as a TLS server does after a plaintext request.
-const CLOSED_EARLY_ADVICE: &str = "the connection was closed during the handshake: does the url's scheme fit (rediss:// for TLS), or is it a proxy?";
+const CLOSED_EARLY_ADVICE: &str =
+    "closed before any session came about: does the url's scheme fit (rediss:// for TLS), or is it a proxy?";
 /// The advice for an unanswered TLS handshake. A plaintext server stays silent, because it waits for the end
 /// of a line.
 const HANDSHAKE_TIMEOUT_ADVICE: &str =

@@ -253,15 +253,15 @@ pub(super) async fn authorize(
             if scheme.eq_ignore_ascii_case(BEARER) && token_matches.into() {
                 Ok(())
             } else {
-                Err("the token does not match http.resignTokenFile")
+                Err("the token is not the one of http.resignTokenFile")
             }
         }
         (Some(_), None) => Err("a token was sent, but http.resignTokenFile is not configured"),
         (None, _) if PROXY_HEADERS.iter().any(|name| headers.contains_key(*name)) => Err(PROXY_REFUSAL),
         (None, _) if is_local_peer(connection.peer) => Ok(()),
-        (None, _) => Err(
-            "the request must come from this host over loopback, or have the token of http.resignTokenFile",
-        ),
+        (None, _) => {
+            Err("only this host may ask, over loopback, or anyone who has the token of http.resignTokenFile")
+        }
     }
 }
 

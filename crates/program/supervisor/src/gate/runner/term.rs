@@ -102,8 +102,7 @@ impl LeaderRun {
         {
             self.stop(reason, kill_deadline, spawner);
         }
-        if self.max_hold_deadline.take_if(|max_hold_deadline| !now.at.is_before(*max_hold_deadline)).is_some()
-        {
+        if self.max_hold_deadline.take_if(|deadline| !now.at.is_before(*deadline)).is_some() {
             self.stop_at_max_hold(now.at);
         }
         if self.work.exit_status.is_some() {
@@ -156,12 +155,8 @@ impl LeaderRun {
             }
             self.children_deadline = Some(now.plus(leftovers::timeout(&self.plan, ended.code)));
         }
-        let is_past_max_hold =
-            self.max_hold_deadline.is_some_and(|max_hold_deadline| !now.is_before(max_hold_deadline));
-        if self
-            .children_deadline
-            .take_if(|max_hold_deadline| is_past_max_hold || !now.is_before(*max_hold_deadline))
-            .is_some()
+        let is_past_max_hold = self.max_hold_deadline.is_some_and(|deadline| !now.is_before(deadline));
+        if self.children_deadline.take_if(|deadline| is_past_max_hold || !now.is_before(*deadline)).is_some()
         {
             self.work.mark_children_stopped(if is_past_max_hold {
                 "hold_at_most"
