@@ -192,10 +192,7 @@ pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
     };
     if changed.unselected_count > 0 {
         let objects = if changed.unselected_count == 1 { "object" } else { "objects" };
-        output::print_error(&format!(
-            "--only leaves {} other {objects} with pods alone",
-            changed.unselected_count
-        ));
+        output::print_error(&format!("--only skips {} other {objects} with pods", changed.unselected_count));
     }
     for report in &changed.reports {
         output::print_error(&report.to_string());

@@ -87,7 +87,7 @@ Exits with 0, also if there was no pause, with 1 if the election stays paused be
 fewer than a quorum of voters respond or they store another list of voters.";
 
 pub(super) const NO_TRIAL_WARNING: &str =
-    "a release during the pause gets no trial: a broken one can replace the good pods";
+    "a revision deployed during the pause gets no trial: a broken revision can replace the good pods";
 
 /// The allowed length of a pause. For a shorter break use `resign`; for a longer one, stop the candidates.
 const DURATION_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(720));
@@ -226,7 +226,7 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
         }
         PauseEvent::StillPaused(elections) => {
             let names = abbreviate_names(&elections.iter().map(String::as_str).collect::<Vec<_>>());
-            output::print_error(&format!("still paused on their own: {names}; resume each without --all"));
+            output::print_error(&format!("still paused individually: {names}; resume each without --all"));
         }
     }
     Ok(())

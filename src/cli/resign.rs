@@ -99,7 +99,7 @@ fn parse_cooldown(text: &str) -> Result<Duration, String> {
     let requested = duration::parse(text)
         .filter(|requested| requested.is_zero() || (shortest..=longest).contains(requested));
     requested.ok_or_else(|| {
-        "give a duration from 1s to 1h, with its unit, as 30s or 1m30s; or 0 to end the wait".to_owned()
+        "give a duration from 1s to 1h, with its unit, as 30s or 1m30s; or 0 to campaign again now".to_owned()
     })
 }
 
@@ -162,7 +162,7 @@ fn warn_of_leaderless(reports: &[ResignReport], arguments: &ResignArguments) {
     let names: BTreeSet<_> = reports.iter().flat_map(ResignReport::leaderless).map(String::as_str).collect();
     if !names.is_empty() {
         output::print_error(&format!(
-            "warning: no candidate has taken over {}, so the work may stay stopped until --for is over.\n\
+            "warning: no candidate has taken over {}, so the work may stay stopped until --for expires.\n\
              To end the wait of a host whose maintenance is over, ask that host like this: {}",
             abbreviate_names(&Vec::from_iter(names)),
             undo_command(arguments)

@@ -149,7 +149,7 @@ fn reset(fixture: &mut ChaosFixture) -> &'static str {
     fixture.voters.iter().for_each(|voter| voter.address.reset());
     fixture.begin_reset(0);
     let reset = fixture.end_reset().unwrap();
-    let is_behind = String::from_utf8_lossy(&reset.stderr).contains("is beyond the voters' clocks");
+    let is_behind = String::from_utf8_lossy(&reset.stderr).contains("is ahead of the voters' clocks");
     assert_ne!(
         reset.status.success(),
         is_behind,

@@ -308,7 +308,7 @@ fn check_finds_format_1_leader_without_scan_permission() {
         "c",
         "format",
         "note",
-        "billing | nothing, if no program of version 0.1.0-pre1 runs",
+        "billing | no action is needed if no program of version 0.1.0-pre1 runs",
     );
     assert_eq!(code, Some(1));
 }

@@ -32,7 +32,7 @@ fn objects_skipped_by_only_flag_share_one_line() {
     let pod = json!({"apiVersion": "v1", "kind": "Pod", "spec": {"containers": [{"name": "test"}]}});
     let alone = stderr_text(&run(&deployment("a", 2), &[]));
     let among = stderr_text(&run(&json!([deployment("a", 2), deployment("b", 1), pod]), &["--only=a"]));
-    assert_eq!(among, format!("quorate: --only leaves 2 other objects with pods alone\n{alone}"));
+    assert_eq!(among, format!("quorate: --only skips 2 other objects with pods\n{alone}"));
 }
 
 #[test]

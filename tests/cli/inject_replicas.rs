@@ -88,7 +88,7 @@ fn removal_warns_only_if_pods_may_work_concurrently() {
     let report = |object: &Value| run(object, &["--remove", "--replicas=1"]).1;
     let running = injected(3, &[]);
     assert!(run(&running, &["--remove"]).1.contains("all 3 pods will work at once"));
-    assert!(report(&running).contains("next to the old leader"));
+    assert!(report(&running).contains("at the same time as the old leader"));
     let mut stopped = scaled(running, 0);
     assert!(!report(&stopped).contains("warning"));
     let autoscaler = json!({
@@ -97,7 +97,7 @@ fn removal_warns_only_if_pods_may_work_concurrently() {
     });
     assert!(report(&json!([stopped, autoscaler])).contains("may start more pods"));
     stopped["status"] = json!({"replicas": 1});
-    assert!(report(&stopped).contains("next to the old leader"));
+    assert!(report(&stopped).contains("at the same time as the old leader"));
 }
 
 #[test]

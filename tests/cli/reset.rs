@@ -300,7 +300,7 @@ fn reset_reports_missing_quorum_confirmation_or_data() {
 
     voters.servers[0].command(&["HSET", MEMORY, ":highest", "9007199254740990"]).unwrap();
     let (code, printed) = reset(&voters.urls(), &["--yes"]);
-    assert_contains_all(&printed, &["9007199254740990 at a, is beyond the voters' clocks"]);
+    assert_contains_all(&printed, &["9007199254740990 at a, is ahead of the voters' clocks"]);
     assert_eq!(code, Some(1));
     voters.servers[0].command(&["HSET", MEMORY, ":highest", "7", ":format", "3"]).unwrap();
     let (code, printed) = reset(&voters.urls(), &["--yes"]);

@@ -41,7 +41,7 @@ fn changed_settings_are_reported_without_command_lines() {
         "--port 9001 replaces --port 9000",
         "--no-trials is new",
         "--command has another value",
-        "in another election",
+        "in a different election",
     ] {
         assert!(report.contains(text), "{text}: {report}");
     }

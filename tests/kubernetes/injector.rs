@@ -149,7 +149,7 @@ fn annotations_set_flags_and_invalid_pods_are_rejected() {
     }
 
     let refused = [
-        (json!({}), "it has no owner, so it is not known with which other pods it shares an election"),
+        (json!({}), "it has no owner, so the pod's election cannot be derived"),
         (json!({"quorate.dev/elektion": "own"}), "did you mean quorate.dev/election?"),
         (json!({"quorate.dev/port": "80"}), "--port is the annotation quorate.dev/port"),
         (json!({"quorate.dev/options": "--voter a=redis://:sesame@other"}), "must not have --voter"),

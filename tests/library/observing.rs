@@ -106,7 +106,8 @@ fn metrics_reject_same_election_on_different_voters() {
         let _first = candidate("x").metrics(&metrics).start(&connect(&three)).unwrap();
         let error = candidate("x").metrics(&metrics).start(&connect(&five)).unwrap_err();
         assert!(
-            matches!(error, Error::Setting { .. }) && error.to_string().contains("other voters"),
+            matches!(error, Error::Setting { .. })
+                && error.to_string().contains("a different list of voters"),
             "{error}"
         );
     });

@@ -29,7 +29,7 @@ pub(super) fn event(event: ChangeEvent<'_>, has_named_election: bool) -> String 
             join_names(voters)
         ),
         ChangeEvent::OutdatedCandidates(identities) => format!(
-            "seen lately without both lists, and unable to lead once the change begins: {}",
+            "recently seen without both voter lists, and unable to lead once the change begins: {}",
             abbreviate_names(&identities.iter().map(String::as_str).collect::<Vec<_>>())
         ),
         ChangeEvent::WouldWait(wait) => format!("would wait for {wait}"),
@@ -49,9 +49,14 @@ fn plan(stage: ListStage, wait: Option<Duration>) -> String {
     let Some(wait) = wait.map(seconds) else { return "the change has not begun".to_owned() };
     match stage {
         ListStage::Former => {
-            format!("the change has not begun; both lists will decide for about {wait}, and then the new one")
+            format!(
+                "the change has not begun; a leader will need a majority of both lists for about {wait}, and then \
+             only of the new list"
+            )
         }
-        ListStage::Both => format!("the change has begun before; the new list will decide in about {wait}"),
+        ListStage::Both => {
+            format!("the change was started earlier; the new list will decide in about {wait}")
+        }
         ListStage::Present => "the new list decides, but not all voters store that yet".to_owned(),
     }
 }
@@ -107,7 +112,7 @@ fn next_steps(ChangeSummary { retired, staying, are_staying_a_quorum, .. }: &Cha
         let together = if *are_staying_a_quorum { "" } else { ", together with a retired voter" };
         steps.push(format!(
             "make sure that no old configuration can reach {}: after a loss of data \
-             there{together}, a candidate with only the old list could lead next to the real leader",
+             there{together}, a candidate with only the old list could become a second leader",
             join_names(staying)
         ));
     }

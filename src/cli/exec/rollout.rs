@@ -12,7 +12,7 @@ use crate::cli::since::{SINCE_0_2, SINCE_0_3};
 
 #[derive(Debug, Args)]
 #[command(
-    next_help_heading = "Rollouts (a new revision is Ready only after its work has been; docs/kubernetes/rollouts.md)"
+    next_help_heading = "Rollouts (a new revision is Ready only after its work has been ready; docs/kubernetes/rollouts.md)"
 )]
 pub(super) struct RolloutFlags {
     /// The revision of this pod, such as its label pod-template-hash. Empty: there are no trials

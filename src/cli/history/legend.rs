@@ -19,7 +19,7 @@ const REASONS: [(&str, &str); 16] = [
     ("lost", "the voters refused a renewal: a majority had lost its data, or had another leader"),
     (
         "clock_diverged",
-        "the leader stopped, because its clocks disagreed, as after a suspend or a step of the time",
+        "the leader stopped, because its clocks disagreed, as after a suspend or a clock step",
     ),
     ("clock_stood", "the leader stopped, because its clocks had stood still, as in a paused virtual machine"),
 ];

@@ -40,7 +40,7 @@ impl InjectArguments {
             && (settings.has_option("--promote")
                 || self.election.as_ref().is_some_and(|name| name.contains('{')))
         {
-            "--once is for one job, and does not go with --promote or many elections"
+            "--once is for one job, and cannot be combined with --promote or many elections"
         } else if is_sidecar && self.command.is_some() {
             "a sidecar does not run the command of the work: leave --command out"
         } else if settings.traffic == Traffic::Leader
@@ -55,7 +55,8 @@ impl InjectArguments {
         } else if self.release.is_some() && settings.secrets.contains_key("sentinel") {
             "--secret sentinel needs --voter: with --release write sentinel-N, for voter N of its list"
         } else if settings.secrets.len() < self.secret.len() {
-            "--secret names two Secrets for one use: write auth=NAME for the password, tls=NAME for the authorities"
+            "--secret names two Secrets for the same purpose: write auth=NAME for the password, tls=NAME for \
+             the CA certificates"
         } else {
             return Ok(());
         };
@@ -74,7 +75,7 @@ impl InjectArguments {
         ];
         if let Some((flag, _)) = candidate_only_flags.iter().find(|(_, is_given)| *is_given) {
             return Err(format!(
-                "{flag} does not go with an agent: the application names its leases, and keeps them while it is \
+                "{flag} cannot be combined with an agent: the application names its leases, and keeps them while it is \
                  healthy. Leave the flag out"
             ));
         }

@@ -35,7 +35,9 @@ fn with_remedy(error: &Error) -> String {
     let remedy = match error {
         Error::NoLogin(_) | Error::Denied => "Check the name and run `docker login`, or give".to_owned(),
         Error::NoTls(host) => format!("Give --insecure-registry {host}, or"),
-        Error::Certificate { .. } => "Give its authority as --registry-ca FILE, or".to_owned(),
+        Error::Certificate { .. } => {
+            "Give the registry's CA certificate as --registry-ca FILE, or".to_owned()
+        }
         Error::Name | Error::NotFound => "Correct the name or push the image, or give".to_owned(),
         Error::PlatformsDiffer(..) => "Name the image by the digest of one platform, or give".to_owned(),
         Error::NotAllowed(host) => format!("Give --allowed-registry {host}, or"),

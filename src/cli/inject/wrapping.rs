@@ -96,7 +96,7 @@ impl WrappingFlags {
             && settings.traffic == Traffic::Leader
         {
             return Err(format!(
-                "--traffic leader needs Quorate 0.2.0, and does not go with {cause}: give --readiness leader instead"
+                "--traffic leader needs Quorate 0.2.0, and cannot be combined with {cause}: give --readiness leader instead"
             ));
         }
         let given =
@@ -117,7 +117,7 @@ impl WrappingFlags {
         // gets only a warning.
         if (Wrapping::Version02..needed).contains(&self.version_from_flag()) {
             return Err(format!(
-                "{flag} needs Quorate {since}.0, and does not go with --wrapping {wrapping}: remove one of the two"
+                "{flag} needs Quorate {since}.0, and cannot be combined with --wrapping {wrapping}: remove one of the two"
             ));
         }
         Ok(())

@@ -94,15 +94,15 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
     if !incomplete.is_empty() {
         let _ = writeln!(
             text,
-            "Other elections cannot be listed at {} (rights for it are missing: +hscan +scan), so any write to these servers counts \
-             as a change.",
+            "Other elections cannot be listed at {} (missing ACL permissions: +hscan +scan), so any write to \
+             these servers counts as a change.",
             join_names(&incomplete)
         );
     }
     if !unknown.is_empty() {
         let _ = writeln!(
             text,
-            "Whether candidates still run cannot be seen at {} (a right for it is missing: +pubsub|numsub): make sure that \
+            "Whether candidates still run cannot be seen at {} (missing ACL permission: +pubsub|numsub): make sure that \
              all have been stopped.",
             join_names(&unknown)
         );

@@ -24,7 +24,7 @@ pub(super) fn resign_all(host: &Host, arguments: &ResignArguments) -> anyhow::Re
     warn_of_leaderless(&report.agents, arguments);
     print_remaining_leaders(
         &report.left,
-        "it was started meanwhile, or --for is over. Ask again, with a longer --for",
+        "the process started after the request, or --for has expired. Run the command again with a longer --for",
     );
     Ok(if report.left.is_empty() { Exit::Success } else { Exit::Failed })
 }

@@ -123,7 +123,7 @@ fn locks(listing: &Listing, paint: ColourMode) -> String {
         (0, 0) => table,
         (more, 0) => format!("{table}and {more} more; -o json names all\n"),
         (more, unread) => {
-            format!("{table}and {more} more that -o json names, and {unread} that were not polled\n")
+            format!("{table}and {more} more that -o json lists, and {unread} that were not polled\n")
         }
     }
 }

@@ -29,9 +29,10 @@ pub(in crate::cli) fn line(report: &Report, write_field: &mut impl FnMut(&str, &
             "prepared; candidates with only the former list can still lead until `quorate change-voters`",
             TextStyle::None,
         ),
-        VoterChangeStage::Joint => {
-            ("under way; both lists decide until `quorate change-voters` ends", TextStyle::Warn)
-        }
+        VoterChangeStage::Joint => (
+            "under way; a leader needs a majority of both lists until `quorate change-voters` ends",
+            TextStyle::Warn,
+        ),
         VoterChangeStage::Finished => {
             ("finished; `quorate check` says when to remove formerVoters", TextStyle::None)
         }

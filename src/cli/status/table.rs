@@ -127,8 +127,8 @@ pub(in crate::cli) fn leader_summary(report: &Report) -> String {
             "none yet: the first leader is elected about one TTL after a candidate has started".to_owned()
         }
         State::Vacant => {
-            "none: too few voters can vote yet in an election. A running candidate lets them in within one or two TTLs, or logs \
-             why not. A lock may not have to wait"
+            "none: too few voters can vote yet in an election. A running candidate lets them join within one \
+             or two TTLs, or logs why not. A lock may not have to wait"
                 .to_owned()
         }
         State::NoQuorum => {

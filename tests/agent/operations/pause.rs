@@ -165,7 +165,7 @@ fn pause_expiring_before_work_stops_exits_75() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let _worker = start_slow_stopping_leader("worker", &voters, LONG_TTL);
     let paused = quorate("pause", &voters, &["--for=1s"]);
-    assert!(paused.code == Some(75) && paused.err.contains("the pause was over before"), "{paused:?}");
+    assert!(paused.code == Some(75) && paused.err.contains("the pause expired before"), "{paused:?}");
     assert!(paused.err.contains("If the leader runs an earlier version"), "{paused:?}");
 }
 
@@ -283,7 +283,7 @@ fn pause_all_ends_only_with_resume_all() {
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
     let resumed = quorate("resume", &voters, &["--all"]);
     assert!(resumed.out.starts_with("all elections: no longer paused by ann@"), "{resumed:?}");
-    assert!(resumed.err.contains("still paused on their own: orders;"), "{resumed:?}");
+    assert!(resumed.err.contains("still paused individually: orders;"), "{resumed:?}");
     assert_eq!(quorate("resume", &voters, &[]).code, Some(0));
     for agent in &agents {
         eventually("it leads again", || agent.leads());

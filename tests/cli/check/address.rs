@@ -36,7 +36,7 @@ fn address_with_several_backends_fails_check() {
         command(&[format!("redis://two.example:{}", one.port())], &["--allow-single-voter", "-o", "json"]);
     let output = command.env("LD_PRELOAD", compile_preload_library("slow_names")).output().unwrap();
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    assert_finding(&report, "a", "distinct", "failure", "its host name stands for 127.0.0.1, 127.0.0.2");
+    assert_finding(&report, "a", "distinct", "failure", "its host name resolves to 127.0.0.1, 127.0.0.2");
 
     replicate_and_wait(&two, &one);
     assert_finding(

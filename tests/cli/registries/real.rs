@@ -38,7 +38,10 @@ async fn private_image_is_read_with_docker_login_or_helper() {
             "{refusal}"
         );
     };
-    is_refused(&[], "its certificate authority is unknown. Give its authority as --registry-ca");
+    is_refused(
+        &[],
+        "its certificate authority is unknown. Give the registry's CA certificate as --registry-ca",
+    );
     is_refused(&[&trust], "there is no login for 127.0.0.1");
     write_docker_config(home, "{\"auths\": hunter2");
     is_refused(&[&trust], "config.json is not valid JSON in line 1");

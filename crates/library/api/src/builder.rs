@@ -308,7 +308,7 @@ impl ElectionBuilder {
         }
         let on_epoch_reset = self.on_epoch_reset.unwrap_or_default();
         if would_never_halt(on_epoch_reset, voters.trust()) {
-            let rule = "would never halt: TrustServers::All takes voters that lost their data for new ones";
+            let rule = "would never halt: TrustServers::All treats voters that lost their data as new voters";
             return Err(Error::setting(
                 "on_epoch_reset",
                 rule,

@@ -88,7 +88,8 @@ impl Metrics {
         let mut source =
             sources.get(&info.election).cloned().map_or_else(|| Source::new(info, voters), Ok)?;
         if source.directories.iter().any(|other| other.candidate_info().voters != info.voters) {
-            let rule = format!("has the series of '{}' on other voters already", info.election);
+            let rule =
+                format!("already has the metrics of '{}' for a different list of voters", info.election);
             return Err(Error::setting("metrics", rule, "use another name, or other metrics"));
         }
         let (started, directory) = start(source.series.metrics_sink())?;

@@ -158,7 +158,7 @@ pub(super) fn trust_servers(
     let trust =
         validator.choice("trustServers", TrustServers::None, TrustServers::ALL, TrustServers::word)?;
     if on_reset.is_some_and(|policy| would_never_halt(policy, trust)) {
-        let rule = "takes voters that lost their data for new ones, so onEpochReset would never halt";
+        let rule = "treats voters that lost their data as new voters, so onEpochReset would never halt";
         validator.refuse("trustServers", rule, "choose none or data, or remove onEpochReset");
         return None;
     }

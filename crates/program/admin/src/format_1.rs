@@ -70,7 +70,8 @@ pub(crate) fn check_records(voter: &ExaminedVoter, electorate: &str, findings: &
             Topic::Format,
             format!("records of format 1 are left of {}", abbreviate_names(&others)),
             "a candidate of this version converts them, and programs of version 0.1.0-pre1 cannot read them afterwards",
-            "nothing, if no program of version 0.1.0-pre1 runs any more; else stop those first (docs/operate/upgrading.md)",
+            "no action is needed if no program of version 0.1.0-pre1 runs any more; else stop those first \
+             (docs/operate/upgrading.md)",
         );
     }
 }

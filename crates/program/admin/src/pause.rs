@@ -116,8 +116,9 @@ pub enum PauseError {
     AllPaused(Box<Pause>),
     /// The pause expired before all leaders had stopped.
     #[error(
-        "the pause was over before the work had stopped: {remaining_leaders}. Give a `--for` that is longer than the work takes to stop. If the leader runs an \
-         earlier version, which does not support pauses, stop it there"
+        "the pause expired before the work had stopped: {remaining_leaders}. Give a `--for` that is longer \
+         than the work takes to stop. If the leader runs an earlier version, which does not support pauses, \
+         stop it there"
     )]
     Expired {
         /// The elections that still have a leader, and those leaders, as text.
@@ -145,8 +146,8 @@ pub enum PauseError {
     LeaderUnknown,
     /// The pause expired before new or emptied voters were old enough to prove that there is no leader.
     #[error(
-        "the pause was over before it was certain that no work runs: voters that are new or have lost their data prove that \
-         only after a TTL. Give a longer `--for`"
+        "the pause expired before it was certain that no work runs. Voters that are new or have lost their \
+         data can confirm that only after a TTL. Give a longer `--for`"
     )]
     VacancyUnproven,
     /// The pause is stored, but the Redis user may not list the elections.

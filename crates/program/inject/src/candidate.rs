@@ -138,7 +138,7 @@ fn warn_of_sharing(parts: &PodParts, record: &InjectionRecord, report: &mut Repo
     if !has_namespace && !parts.settings.is_election_shared {
         report.warn(format!(
             "all workloads that name the election {name} on these voters have one leader, also across namespaces. If \
-             that is meant, give --shared-election. Otherwise name it '$(POD_NAMESPACE)/{}', after you have stopped \
+             that is intended, give --shared-election. Otherwise name it '$(POD_NAMESPACE)/{}', after you have stopped \
              any pods that run",
             name.trim_start_matches('/')
         ));
@@ -180,8 +180,8 @@ fn warn_of_shadowed_options(parts: &PodParts, report: &mut Report) {
     for (name, value) in parts.option_variables() {
         if items(&parts.work["env"]).iter().any(|own| fields::name(own) == name && own["value"] != *value) {
             report.warn(format!(
-                "the container sets {name}, and --options another value: `quorate status` in the pod sees only the \
-                 variable, so remove that"
+                "the container sets {name}, and --options sets a different value: `quorate status` in the pod \
+                 sees only the variable, so remove the variable"
             ));
         }
     }
@@ -202,8 +202,8 @@ fn sidecar(parts: &PodParts, report: &mut Report) -> Value {
         derived.push(("--probe-host", parts.pod_ip()));
     }
     report.warn(
-        "a sidecar stops no work, and neither does readiness: the worker must ask http://$QUORATE_ADDRESS/leaderz \
-         before each operation",
+        "neither a sidecar nor a failed readiness probe stops the work: the worker must ask \
+         http://$QUORATE_ADDRESS/leaderz before each operation",
     );
     parts.sidecar(options(derived, parts.settings))
 }

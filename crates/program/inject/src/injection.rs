@@ -76,7 +76,7 @@ impl<'a> Injection<'a> {
 
         if record.image.is_some() {
             report.note(
-                "`kubectl set image` keeps this command: if the new image has another, run inject again",
+                "`kubectl set image` keeps this command: if the new image has a different command, run inject again",
             );
         }
         if let Some((earlier, now)) = earlier.as_ref().zip(earlier::settings(workload, object)) {
@@ -132,8 +132,8 @@ impl<'a> Injection<'a> {
             return Ok(());
         }
         Err(format!(
-            "it names no command either, but has another image than {first}, and --command fits only one: choose it with \
-             --only KIND/NAME, and run inject again for the other"
+            "it names no command either, but has a different image than {first}, and --command fits only one: \
+             choose it with --only KIND/NAME, and run inject again for the other"
         ))
     }
 
@@ -157,8 +157,8 @@ impl<'a> Injection<'a> {
         }
         match self.elections.values().find(|(workloads, has_newcomer)| *workloads > 1 && *has_newcomer) {
             Some((workloads, _)) => Err(Error::Flag(format!(
-                "--election would put {workloads} workloads into one election, and only one of them would run: choose one with \
-                 --only KIND/NAME, or give --shared-election if that is meant"
+                "--election would put {workloads} workloads into one election, and only one of them would \
+                 run: choose one with --only KIND/NAME, or give --shared-election if that is intended"
             ))),
             None => Ok(()),
         }

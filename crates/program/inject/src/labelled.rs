@@ -31,8 +31,8 @@ pub(crate) fn check_annotations(
         {
             Some("election") if value != record.election => {
                 return Err(format!(
-                    "by the annotation {key} the injector gives its pods another election, and both would have a leader: \
-                     give --election '{value}'"
+                    "the annotation {key} makes the injector put its pods into a different election, and both \
+                     elections would have a leader: give --election '{value}'"
                 ));
             }
             Some("election") | None => {}
@@ -41,7 +41,7 @@ pub(crate) fn check_annotations(
     }
     if !unread.is_empty() {
         report.warn(format!(
-            "only the injector reads {}, and it leaves these pods alone: give the same as flags",
+            "only the injector reads {}, and it skips these pods: give the same settings as flags",
             unread.join(", ")
         ));
     }

@@ -104,7 +104,7 @@ fn keep_pod_management_policy(workload: &Workload, before: &Value, after: &mut V
             report.change("podManagementPolicy stays Parallel, because Kubernetes does not let it change");
         }
         (false, true, _) => report.warn(format!(
-            "Kubernetes refuses another podManagementPolicy. Write this output to a file, run `kubectl delete {} \
+            "Kubernetes refuses to change podManagementPolicy. Write this output to a file, run `kubectl delete {} \
              --cascade=orphan`, which leaves pods and volumes, then apply the file",
             workload.kubectl_arguments()
         )),

@@ -75,7 +75,7 @@ impl<'a> Pod<'a> {
             }
             Err(cause) => {
                 return Err(format!(
-                    "{cause}, so it is not known with which other pods it shares an election: name that with --election"
+                    "{cause}, so the pod's election cannot be derived: name the election with --election"
                 ));
             }
         };

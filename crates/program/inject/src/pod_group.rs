@@ -103,7 +103,7 @@ pub(crate) fn warning_against_narrowing(service: &Value, key: &str, groups: &[Po
     {
         "the pods use it to find each other, or for their DNS names".into()
     } else if !service["spec"]["selector"][key].is_null() {
-        format!("it selects by another value of {key}")
+        format!("it selects by a different value of {key}")
     } else {
         return None;
     };

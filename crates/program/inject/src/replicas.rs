@@ -111,13 +111,15 @@ pub(crate) fn warn_of_parallel_work(
         0 => report.note("it stays at 0 replicas, and each pod that you start will work"),
         1 if is_stopped(before) || object["spec"]["strategy"]["type"] == "Recreate" => {}
         1 => {
-            report.warn(format!("during this rollout the new pod may work next to the old leader: {remedy}"));
+            report.warn(format!(
+                "during this rollout the new pod may work at the same time as the old leader: {remedy}"
+            ));
         }
         pods => report.warn(format!("all {pods} pods will work at once: {remedy}")),
     }
     if let Some(autoscaler) = neighbours.autoscaler(workload).filter(|one| one["spec"]["maxReplicas"] != 1) {
         report.warn(format!(
-            "{} may start more pods, and all of them would work: delete it first if only one may",
+            "{} may start more pods, and all of them would work: delete that autoscaler first if only one pod may work",
             neighbours::kind_and_name(autoscaler)
         ));
     }

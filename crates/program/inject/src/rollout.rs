@@ -43,7 +43,8 @@ pub(crate) fn allow_unready_pods(
             changes.push(("podManagementPolicy", "Parallel".into()));
             changes.push(("updateStrategy", json!({"type": "OnDelete"})));
             report.change(
-                "podManagementPolicy: Parallel and updateStrategy: OnDelete, which wait for no standby",
+                "podManagementPolicy: Parallel and updateStrategy: OnDelete, so that rollouts do not wait for \
+                 standbys to be Ready",
             );
             report.warn(format!(
                 "to roll out this and each later change, run `{}`",
@@ -108,7 +109,7 @@ pub(crate) fn warn_of_needed_strategy(
         Kind::Deployment if can_keep_old_leader(spec, settings) => "maxUnavailable: 99%",
         Kind::Deployment | Kind::DaemonSet => "maxUnavailable: 100%",
         Kind::StatefulSet => "podManagementPolicy: Parallel and updateStrategy: OnDelete",
-        Kind::Rollout | Kind::Pod => "a strategy that waits for no standby",
+        Kind::Rollout | Kind::Pod => "a strategy that does not wait for standbys to be Ready",
         Kind::Job | Kind::CronJob => return,
     };
     report.warn(format!(
@@ -190,12 +191,12 @@ pub(crate) fn check_old_pods(
     let old = match former {
         // No warning when an agent is first added: the application itself decides what to do without a lease.
         None if record.is_agent() => return Ok(()),
-        None => "pods that run already have no candidate",
+        None => "the existing pods have no candidate",
         Some(former) if (&former.election, &former.voters) == (&record.election, &record.voters) => {
             return Ok(());
         }
-        Some(former) if former.is_agent() && record.is_agent() => "pods that run already have other voters",
-        Some(_) => "pods that run already are in another election",
+        Some(former) if former.is_agent() && record.is_agent() => "the existing pods use different voters",
+        Some(_) => "the existing pods are in a different election",
     };
     let spec = &before["spec"];
     let named = workload.kubectl_arguments();

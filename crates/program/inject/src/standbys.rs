@@ -128,7 +128,7 @@ impl Standbys<'_> {
                 )
             }
             (None, Tool::InjectCommand { is_live: true }) => {
-                "once no pod without a candidate runs, give --replicas 2".to_owned()
+                "once all running pods have a candidate, give --replicas 2".to_owned()
             }
             (None, Tool::InjectCommand { is_live: false }) => {
                 report.advice.insert(Advice::TwoReplicas);

@@ -66,7 +66,8 @@ impl ImageReader {
             self.read(&namespace.name, pod, image).await
         } else {
             Err(ReadError::Unreadable(format!(
-                "too many pods of this namespace wait for registries. Wait for those, or give {COMMAND_REMEDY}"
+                "too many pods of this namespace are waiting for image registries. Try again later, or give \
+                 {COMMAND_REMEDY}"
             )))
         };
         let problem = match read {
@@ -153,7 +154,7 @@ fn remedy(error: &Error) -> &'static str {
         Error::NoLogin(_) | Error::Denied => "Check the image's name and the pod's pull secrets, or give",
         Error::NoTls(_) => "List it in the value injector.registry.insecure of Quorate's release, or give",
         Error::Certificate { .. } => {
-            "Name its authority in the value injector.registry.caConfigMap of Quorate's release, or give"
+            "Name the registry's CA certificate in the value injector.registry.caConfigMap of Quorate's release, or give"
         }
         Error::Name | Error::NotFound => "Correct the name or push the image, or give",
         Error::PlatformsDiffer(..) => "Name the image by the digest of one platform, or give",

@@ -100,7 +100,8 @@ async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> Result
     // its clients must keep working.
     if ends_min_hold.is_none() && leases.find(id).is_some_and(|held| held.min_hold.is_active()) {
         return Err(Refusal::bad_request(
-            "the query must be hold=false or hold=true. The work counts as ended, but its hold goes on",
+            "the query must be hold=false or hold=true. The work counts as ended, but the lease is still kept \
+             for its minimum hold time",
         ));
     }
     Ok(StatusCode::NO_CONTENT)

@@ -38,7 +38,7 @@ pub enum Error {
     },
     /// The registry requires a login, and no login is available. Many registries also respond this way for a
     /// missing image.
-    #[error("the registry wants a login or lacks the image, and {0}")]
+    #[error("the registry requires a login or does not have the image, and {0}")]
     NoLogin(String),
     /// The registry has refused every available login.
     #[error("the registry refuses the login, or lacks the image")]
@@ -62,7 +62,7 @@ pub enum Error {
     NotForLinux,
     /// The two named platforms of the image differ in command or stop signal, so no single command fits every
     /// node.
-    #[error("the image has another command or stop signal for {0} than for {1}")]
+    #[error("the image has a different command or stop signal for {0} than for {1}")]
     PlatformsDiffer(String, String),
 }
 

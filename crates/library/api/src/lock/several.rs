@@ -209,7 +209,7 @@ impl LocksBuilder {
         let remedy = match names.len() {
             0 => "give a name, or do not lock",
             1..=MAX_NAMES => return Ok(names.into_iter().collect()),
-            _ => "lock one name that stands for all of them",
+            _ => "lock a single name that represents the whole group",
         };
         Err(Error::setting("names", format!("must be 1 to {MAX_NAMES}, and are {}", names.len()), remedy))
     }

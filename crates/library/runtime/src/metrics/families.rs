@@ -54,7 +54,7 @@ families! {
     other_clusters: GaugeVec = gauge("other_cluster_candidates", "The number of candidates that are known to run in other clusters, by whether they could lead", &["state"]);
     set_able: GaugeVec = gauge("set_able", "The number of elections that this candidate leads, or could take over now", &[]);
     set_leaderless: GaugeVec = gauge("set_leaderless", "The number of elections for which this candidate sees no live leader anywhere, except for paused ones", &[]);
-    set_leaderless_time: GaugeVec = gauge("set_leaderless_seconds", "How long this candidate has seen no leader for the election that has lacked one for the longest time, counted from a scrape; 0 if each has one", &[]);
+    set_leaderless_time: GaugeVec = gauge("set_leaderless_seconds", "The longest time that any of this candidate's elections has been without a leader, counted from the first scrape that saw none; 0 if all have a leader", &[]);
     inert: GaugeVec = gauge("inert", "1 while this candidate may not be elected for this reason, else 0", &["reason"]);
     paused: GaugeVec = gauge("paused", "1 while this candidate knows that the election is paused, or one of the set, so that nobody leads; else 0", &[]);
     paused_until: GaugeVec = gauge("paused_until_timestamp_seconds", "When the pause ends, in seconds since 1970, by the clock of the host that requested it; 0 without a pause", &[]);
@@ -79,13 +79,13 @@ families! {
     voter_foreign_key: GaugeVec = gauge("voter_foreign_key", "1 while the voter's lease key belongs to a client that is not Quorate and has no TTL, else 0", &["voter"]);
     voter_sentinels_hidden: GaugeVec = gauge("voter_sentinels_hidden", "1 while the voter's other Sentinels cannot be asked, so that one Sentinel decides which server is the primary; else 0", &["voter"]);
     work_state: GaugeVec = gauge("work_state", "The number of this candidate's elections whose work is in this state here; all 0 without a command", &["state"]);
-    work_not_ready: GaugeVec = gauge("work_not_ready_seconds", "How long this candidate has led with work in its present state, if that is not ready; else 0, as during a start that the health check allows", &[]);
+    work_not_ready: GaugeVec = gauge("work_not_ready_seconds", "How long this leader's work has been in its current unready state; 0 on a standby, while the work is ready, and during a start that the health check allows", &[]);
     revision_failed: GaugeVec = gauge("revision_failed", "1 while this candidate's revision has failed a trial and no new trial is running, else 0", &[]);
-    recent_failure: GaugeVec = gauge("recent_failure_timestamp_seconds", "When the latest, second latest and so on leadership of a single election ended because its work failed, by the history at the voters; else 0", &["rank"]);
-    unplanned_change: GaugeVec = gauge("unplanned_change_timestamp_seconds", "When the latest, second latest and so on leadership ended by a crash, a lost lease, or failed or unready work, by the history at the voters; else 0", &["rank"]);
-    churn: GaugeVec = ranked_gauge("churn_timestamp_seconds", "When the latest, second latest and so on change of leader happened that counts as churn; rank 1 is 0 if there is none");
+    recent_failure: GaugeVec = gauge("recent_failure_timestamp_seconds", "End times of the latest leaderships of a single election whose work failed, from the voters' history (rank 1 is the newest); else 0", &["rank"]);
+    unplanned_change: GaugeVec = gauge("unplanned_change_timestamp_seconds", "End times of the latest leaderships that ended by a crash, a lost lease, or failed or unready work, from the voters' history (rank 1 is the newest); else 0", &["rank"]);
+    churn: GaugeVec = ranked_gauge("churn_timestamp_seconds", "Times of the latest leader changes that count as churn; rank 1 is the newest, and is 0 if there is none");
     churn_term: GaugeVec = gauge("churn_term", "The term whose end was the latest change of a single election that counts as churn; else 0", &[]);
-    ignored_change: GaugeVec = gauge("ignored_change_timestamp_seconds", "When the latest, second latest and so on change of leader happened that does not count as churn; rank 1 is 0 if there is none", &["rank"]);
+    ignored_change: GaugeVec = gauge("ignored_change_timestamp_seconds", "Times of the latest leader changes that do not count as churn; rank 1 is the newest, and is 0 if there is none", &["rank"]);
     worker_failures: IntCounterVec = counter("worker_failures_total", "Times that the command of exec ended by itself with an error", &[]);
     worker_stops: IntCounterVec = counter("worker_stops_total", "Times that the command of exec ended, by how it ended", &["how"]);
     epoch_resets: IntCounterVec = counter("epoch_resets_total", "Epoch resets that this candidate performed, alone or with others, by kind", &["kind"]);

@@ -19,8 +19,9 @@ use crate::wording::{DELETE_DATA_REMEDY, format_error_chain};
 pub enum ChangeError {
     /// The configuration has no `formerVoters`.
     #[error(
-        "there is no formerVoters in the configuration: give the new list as voters, and the list that decides now as \
-         formerVoters (--former-voter NAME=URL); see \"Change the list of voters\" in docs/operate/redis.md"
+        "there is no formerVoters in the configuration: give the new list as voters, and the list that is \
+         currently in use as formerVoters (--former-voter NAME=URL); see \"Change the list of voters\" in \
+         docs/operate/redis.md"
     )]
     NoFormerVoters,
     /// The operator has not confirmed the change.
@@ -249,12 +250,12 @@ fn mismatch_message(client: &ChangeClient, voter: VoterIndex) -> String {
                      then change from {to}"
                 ),
                 (true, Some((from, to)), _) => format!(
-                    "another change, from {from} to {to}, has taken {name}; stop all candidates, run `quorate reset`, and \
-                     start them with one list"
+                    "another change, from {from} to {to}, has already been written to {name}; stop all \
+                     candidates, run `quorate reset`, and start them with one list"
                 ),
                 (true, None, _) => format!(
-                    "the data at {name} belongs to the voters {theirs}; formerVoters must be the list that decides now. \
-                     If only this voter differs, {DELETE_DATA_REMEDY}"
+                    "the data at {name} belongs to the voters {theirs}; formerVoters must be the list that is \
+                     currently in use. If only this voter differs, {DELETE_DATA_REMEDY}"
                 ),
             }
         }

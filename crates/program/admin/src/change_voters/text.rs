@@ -37,7 +37,7 @@ pub(super) fn silent_voters(client: &ChangeClient) -> Vec<Wait> {
         let gone = client.gone.with([voter].into_iter().collect());
         let may_be_gone =
             !list.present().contains(voter) && !list.at(ListVersion::first(true)).can_block_quorum(gone);
-        let hint = may_be_gone.then(|| format!(". If it is off for good, give --gone {name}"));
+        let hint = may_be_gone.then(|| format!(". If this voter is permanently down, give --gone {name}"));
         Some(Wait { what: format!("the voter {name}"), why: format!("{error}{}", hint.unwrap_or_default()) })
     };
     list.active_voters().without(client.gone).iter().filter_map(wait).collect()

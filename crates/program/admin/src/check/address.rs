@@ -26,7 +26,7 @@ fn check_single_backend(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
     addresses.dedup();
     if !addresses.is_empty() {
         let addresses: Vec<_> = addresses.iter().map(ToString::to_string).collect();
-        what = format!("{what}: its host name stands for {}", addresses.join(", "));
+        what = format!("{what}: its host name resolves to {}", addresses.join(", "));
     }
     let (why, remedy) = if servers.len() - replicas > 1 {
         (

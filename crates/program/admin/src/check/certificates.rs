@@ -32,7 +32,8 @@ pub(super) fn check(inspection: &Inspection, findings: &mut Findings<'_>) {
             if is_overdue { Severity::Warning } else { Severity::Note },
             Topic::Connection,
             format!("{name} expires in {}", format_rough_duration(remaining)),
-            "open connections outlive a certificate, so nothing shows until a candidate restarts and cannot connect",
+            "open connections keep working after a certificate expires, so no error appears until a candidate \
+             restarts and cannot connect",
             remedy,
         );
     }

@@ -41,15 +41,15 @@ pub(super) fn check_retired(voter: &ExaminedVoter, findings: &mut Findings<'_>) 
             Topic::VoterChange,
             "is retired, but still runs and stores the former list",
             "it has no record of the change, so candidates with only the former list can use it. With a majority of that \
-             list they lead next to the real leader",
+             list they can elect a second leader",
             &format!("{LOCK_OUT_REMEDY}; give all candidates the new list"),
         );
     } else if is_reachable(voter) {
         findings.warning(
             Topic::VoterChange,
             "is retired, but still runs",
-            "once a majority of the former voters have lost their data, a candidate with only the former list can lead \
-             next to the real leader",
+            "once a majority of the former voters have lost their data, a candidate with only the former list can become \
+             a second leader",
             LOCK_OUT_REMEDY,
         );
     }
@@ -139,7 +139,7 @@ fn check_finished_change(voters: &[ExaminedVoter], report: &Report, what: &str, 
             Topic::VoterChange,
             format!("{what}: `formerVoters` can be removed"),
             "the voters that stay are a majority of the former list. If they lose their data, a candidate with only that \
-             list can lead next to the real leader",
+             list can become a second leader",
             "make sure that the login of former configurations cannot use Quorate's keys at the voters that stay \
              (docs/operate/redis.md#lock-out-old-candidates); then remove `formerVoters` at all candidates",
         );
@@ -163,8 +163,9 @@ fn warn_of_outdated_processes(
             findings.warning(
                 Topic::VoterChange,
                 format!("{what}: {}", abbreviate_names(&names.iter().map(String::as_str).collect::<Vec<_>>())),
-                "with only the former list a process is inert once the change begins, and may lead next to the real leader \
-                 if former voters lose their data later. With only the new list it may do so now",
+                "with only the former list a process is inert (cannot be elected) once the change begins, and \
+                 may become a second leader if former voters lose their data later. With only the new list it \
+                 may do so now",
                 "restart them with `voters` and `formerVoters` as here. A process that has ended is listed for a few TTLs",
             );
         }

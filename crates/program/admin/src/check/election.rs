@@ -43,7 +43,7 @@ pub(super) fn check(
             if is_only_voter {
                 "it cannot grant all elections and locks yet"
             } else {
-                "it could not stand in for another voter"
+                "this voter could not make up for the failure of another voter"
             },
             if is_only_voter {
                 "keep a candidate running, and wait with `quorate wait --voters-back`"
@@ -82,14 +82,14 @@ pub(super) fn check(
             Topic::Standing,
             "no data for this key prefix",
             "it may vote about one TTL after the first request of a candidate",
-            "nothing if no candidate has run yet; otherwise find out why the data was lost",
+            "no action is needed if no candidate has run yet; otherwise find out why the data was lost",
         ),
         VoterCondition::Amnesia if is_first_start => findings.note(
             Topic::Standing,
             "no data for this key prefix",
             "it may vote about one TTL after the first request of a candidate. Locks need not wait if Quorate has used none of the \
              servers, and all have been running for a TTL and 3 s",
-            "nothing if no candidate has run yet; otherwise find out why the data was lost",
+            "no action is needed if no candidate has run yet; otherwise find out why the data was lost",
         ),
         VoterCondition::Amnesia => findings.warning(
             Topic::Standing,
@@ -111,7 +111,9 @@ pub(super) fn check(
             Topic::ForeignKey,
             format!("the lease key belongs to a client that is not Quorate, for {ms} ms more"),
             "until then the voter cannot vote: two kinds of clients compete for one name",
-            "nothing, if the two take turns on purpose (docs/libraries/migrating.md#share-a-lock-with-redlock-clients); else give one of them another name",
+            "no action is needed if the two clients take turns on purpose \
+             (docs/libraries/migrating.md#share-a-lock-with-redlock-clients); else give one of them another \
+             name",
         ),
     }
 }
@@ -221,7 +223,7 @@ fn find_duplicate_voter<'a>(
     };
     let cluster = (
         "cluster",
-        "one node has all keys of a key prefix and would vote twice, so neither counts",
+        "a Redis Cluster stores all keys of a key prefix on one node. That node would vote twice, so neither voter counts",
         "name the cluster as one voter, by redis+cluster:// with three of its nodes",
     );
     let server =

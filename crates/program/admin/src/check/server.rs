@@ -217,8 +217,11 @@ fn check_latency(
     if voter.dns_lookup > timeout {
         findings.warning(
             Topic::Connection,
-            format!("the name service took {} to find the host", format_milliseconds(voter.dns_lookup)),
-            "every new connection waits for it, and the voter does not vote meanwhile",
+            format!(
+                "the name service took {} to resolve the host name",
+                format_milliseconds(voter.dns_lookup)
+            ),
+            "every new connection waits for the DNS lookup, and the voter does not vote meanwhile",
             "check the name service of this host, or give the voter's address in place of its name",
         );
     }

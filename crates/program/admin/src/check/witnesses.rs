@@ -57,7 +57,7 @@ fn report_no_majority(survey: &GroupSurvey, findings: &mut Findings<'_>) {
             quorum_of(all)
         )
     } else {
-        "no node says where the keys are".to_owned()
+        "no cluster node reports which primary has the keys".to_owned()
     };
     findings.failure(
         Topic::Witnesses,
@@ -78,7 +78,7 @@ fn report_hidden_sentinels(error: &VoterError, findings: &mut Findings<'_>) {
 }
 
 fn check_each_witness(survey: &GroupSurvey, findings: &mut Findings<'_>) {
-    let why = "it does not count, and without a majority of them the voter does not vote";
+    let why = "this Sentinel or cluster node does not count, and without a majority of them the voter does not vote";
     let newest =
         successful_responses(survey).map(|(_, response)| response.witness_report.primary.epoch).max();
     let listed = survey.group.members().count();
@@ -129,8 +129,8 @@ fn check_duplicate_witnesses(survey: &GroupSurvey, findings: &mut Findings<'_>) 
             findings.warning(
                 Topic::Witnesses,
                 format!("{} and {} are the same {}", first.server(), address.server(), witness_kind(survey)),
-                "it counts once, so fewer may fail than the list suggests",
-                &format!("name each once, by an address that leads to it alone, and {SAME_LIST_REMEDY}"),
+                "duplicates count once, so the voter tolerates fewer failures than the list suggests",
+                &format!("list each server once, by an address that reaches only that server, and {SAME_LIST_REMEDY}"),
             );
         }
     }
@@ -150,7 +150,8 @@ fn check_sentinel_quorum(survey: &GroupSurvey, findings: &mut Findings<'_>) {
         findings.warning(
             Topic::Witnesses,
             format!("the Sentinels' quorum is {quorum}, which is not a majority of {all}"),
-            "Sentinels that have been silent for a minute are taken for dead, so a longer partition may make two leaders",
+            "Sentinels that have been silent for a minute are assumed to be dead, so a longer partition may \
+             make two leaders",
             &format!("run `SENTINEL SET {name} quorum {needed}` at each Sentinel, or name all in the url"),
         );
     }

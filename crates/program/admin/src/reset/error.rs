@@ -83,17 +83,19 @@ pub enum ResetRefusal {
     },
     /// Terms after the reset would start from the voters' clocks, and so be smaller than a stored term.
     #[error(
-        "the largest term, {term} at {}, is beyond the voters' clocks ({clocks_ms} ms since 1970), from which terms start after \
-         a reset, so terms would decrease; correct the clocks. If somebody wrote that term by hand and no resource has \
-         seen it, correct it by hand first (the field `:highest` of `{{keyPrefix}}:memory`)",
+        "the largest term, {term} at {}, is ahead of the voters' clocks ({clocks_ms} ms since 1970). After a \
+         reset terms start from those clocks, so terms would decrease; correct the clocks. If somebody wrote \
+         that term by hand and no resource has seen it, correct it by hand first (the field `:highest` of \
+         `{{keyPrefix}}:memory`)",
         join_names(stored_at)
     )]
     TermAheadOfClocks { term: Term, stored_at: Vec<String>, clocks_ms: u64 },
     /// Candidates are subscribed to release notifications.
     #[error(
-        "{} at {voter} for releases of an election with this key prefix; stop {} first, because a \
-         candidate that remembers the old data would begin the election anew next to the new ones. (The connection of a host that died \
-         is closed by the server after its tcp-keepalive, five minutes by default.)",
+        "{} at {voter} for releases of an election with this key prefix; stop {} first, because a candidate \
+         that remembers the old data would restart the election separately from the new candidates. (The \
+         connection of a host that died is closed by the server after its tcp-keepalive, five minutes by \
+         default.)",
         if *is_single_candidate { "one candidate listens" } else { "candidates listen" },
         if *is_single_candidate { "it" } else { "them" }
     )]
@@ -137,14 +139,15 @@ pub enum Leftover {
     Failed(VoterFailure),
     /// These voters could not be read when the reset was planned.
     #[error(
-        "not removed from {}, which could not be read: if its data belongs to other voters, candidates become inert \
-         as soon as they read it. Reset again when it answers, before you start them",
+        "not removed from {}, which could not be read: if its data belongs to other voters, candidates become \
+         inert (cannot be elected) as soon as they read it. Reset again when it answers, before you start \
+         them",
         join_names(.0)
     )]
     Unread(Vec<String>),
     /// A running candidate has written new data to this voter since the removal.
     #[error(
-        "a candidate still runs and has begun the election anew at {0}; stop all candidates and reset again before you \
+        "a candidate still runs and has restarted the election at {0}; stop all candidates and reset again before you \
          start any with other voters"
     )]
     Recreated(String),

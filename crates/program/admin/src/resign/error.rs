@@ -52,13 +52,14 @@ pub enum ResignError {
     CannotResign { address: String, code: u16 },
     /// The candidate does not know `forMs=0`.
     #[error(
-        "the process at {address} is older than 0.5.0, and does not know --for 0; restart it to end its wait"
+        "the process at {address} is older than 0.5.0, and does not support --for 0; restart it so that it campaigns again"
     )]
     CannotCancel { address: String },
     /// The candidate's elections or identity differ from the expected ones.
     #[error(
-        "the process at {address} has the election {elections} and the identity {identity}, not the {criteria}, so it was not asked to resign; start the \
-         right one, or give its --address, which its log has in the line \"listening\". --all asks every quorate process on this host"
+        "the process at {address} has the election {elections} and the identity {identity}, not the \
+         {criteria}, so it was not asked to resign. Start the intended process, or give its --address, which \
+         it logs in the line \"listening\". --all asks every quorate process on this host"
     )]
     CandidateMismatch { address: String, elections: String, identity: String, criteria: String },
     /// The candidate lacks one of the named elections.

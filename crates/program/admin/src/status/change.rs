@@ -71,9 +71,9 @@ pub(crate) fn remedy_for_other_list(poll: &PollResult) -> Option<String> {
              `quorate change-voters`"
         ),
         None if is_new_list => format!(
-            "are `voters` and `formerVoters` swapped? If not, a candidate with only the new list has used it, and may lead \
-             next to the real leader: give that candidate `formerVoters`, then {DELETE_DATA_REMEDY}. If nobody uses the former \
-             voters any more, remove `formerVoters`"
+            "are `voters` and `formerVoters` swapped? If not, a candidate with only the new list has used it, \
+             and may become a second leader: give that candidate `formerVoters`, then {DELETE_DATA_REMEDY}. \
+             If nobody uses the former voters any more, remove `formerVoters`"
         ),
         None if number > 1 => format!(
             "the voters have been changed to {theirs}: give these as `voters`. To change them again, give them as \

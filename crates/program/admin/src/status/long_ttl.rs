@@ -12,8 +12,8 @@ const MIN_REPORTED_TTL: Duration = Duration::from_mins(1);
 pub(crate) struct LongTtl(Duration);
 
 impl LongTtl {
-    pub(crate) const COST: &str =
-        "the voters store the longest TTL, so a restarted voter takes that long to vote for all names again";
+    pub(crate) const COST: &str = "the voters store the longest TTL, so a restarted voter waits that long before it votes for all \
+         elections and locks again";
     pub(crate) const REMEDY: &str = "give long TTLs a keyPrefix or a Helm release of their own. To clear this one, stop all \
                                      clients of the key prefix and run `quorate reset`, which erases all its elections \
                                      (docs/operate/redis.md#long-ttls)";

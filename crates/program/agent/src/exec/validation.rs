@@ -59,8 +59,8 @@ fn once_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static st
 
 fn set_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
     (config.election_set.is_some() && settings.has_acquire_timeout()).then_some(
-        "--acquire-timeout: it is for one election, and several are given. A process of a set leaves the elections \
-         outside of its share to others, so not being elected is not a reason to give up. Start one exec for each job",
+        "--acquire-timeout: it is for one election, and several are given. With several elections each process \
+         leads only its share, so not being elected is not a reason to give up. Start one exec for each job",
     )
 }
 

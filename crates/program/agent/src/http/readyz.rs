@@ -131,15 +131,18 @@ impl<'a> ReadinessRequest<'a> {
         let summary = summary(self.endpoints, &self.entries, self.now);
         let cause: &str = match reason {
             Reason::Ready => return summary,
-            Reason::Inert(why) => &format!("in reach of a quorum, but inert: {}; see the log", why.message()),
+            Reason::Inert(why) => &format!(
+                "a quorum is reachable, but this candidate is inert (cannot be elected): {}; see the log",
+                why.message()
+            ),
             Reason::WorkNotReady(state) => &format!("leading, but the state of the work is {}", state.word()),
             Reason::UnprovenRevision(revision) => &revision.message(),
             Reason::WorkerUnhealthy => {
-                "the worker is not healthy, or the backoff after failed health checks is not over"
+                "the worker is not healthy, or the backoff after failed health checks has not expired"
             }
             Reason::CommandFailed => "the command failed here: waiting before it is tried again",
             Reason::CommandUntried => {
-                "the command may still crash at start: no leader has been there for a few seconds yet"
+                "the command may still crash at start: waiting until a leader has led for a few seconds"
             }
             Reason::NotInRole(Role::Leader | Role::LeaderPod) => &self.with_new_voters_problem("not leading"),
             Reason::NotInRole(Role::Standby) => &self.with_new_voters_problem("not standing by"),

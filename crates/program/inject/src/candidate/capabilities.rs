@@ -76,8 +76,9 @@ pub(super) fn allow_signals(
     }
     let name = fields::name(work);
     let shared = ["shareProcessNamespace", "hostPID"].into_iter().find(|key| pod[key] == true);
-    let danger =
-        shared.map(|key| format!(", and with {key} it may run on next to a new leader")).unwrap_or_default();
+    let danger = shared
+        .map(|key| format!(", and with {key} it may keep running while a new leader works"))
+        .unwrap_or_default();
     let warning = |how: &str, remedy: &str| {
         format!(
             "if the work changes its user{how}, it gets no stop signal{danger}: in container {name}, {remedy}"

@@ -40,7 +40,7 @@ pub(super) fn wrap(
     };
     if parts.workload.is_job() && !settings.is_once() {
         derived.extend([("--on-exit", "exit".into()), ("--on-lost", "exit".into())]);
-        report.change("a pod waits until no other runs the command, and exits with the command's code");
+        report.change("a pod waits until no other pod runs the command, and exits with the command's code");
     }
     capabilities::allow_signals(parts, &command, container, record, report);
     let wrapper = [vec![PROGRAM.into(), "exec".into()], options(derived, settings), vec!["--".into()]];

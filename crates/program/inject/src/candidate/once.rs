@@ -62,7 +62,8 @@ fn min_hold_time(parts: &PodParts) -> Result<Duration, String> {
     let interval = parts.spec["schedule"].as_str().and_then(schedule::min_interval).unwrap_or(Duration::MAX);
     match given("--hold-at-least") {
         Some(hold) if hold >= interval => Err(format!(
-            "--hold-at-least {} would skip runs, because the schedule has only {} between two: give about half of that",
+            "--hold-at-least {} would skip runs, because the schedule has only {} between two runs: give \
+             about half of that interval",
             duration::format(hold),
             duration::format(interval)
         )),

@@ -133,7 +133,7 @@ fn native_sidecar_checks_worker_without_sharing_secrets() {
     let mut worker = work(&before).clone();
     worker["env"] = json!([{"name": "QUORATE_ADDRESS", "value": "127.0.0.1:9797"}]);
     assert_eq!(*work(&object), worker);
-    assert!(report.contains("a sidecar stops no work"), "{report}");
+    assert!(report.contains("neither a sidecar nor a failed readiness probe stops the work"), "{report}");
     assert!(injected(&deployment(&json!({})), &sidecar()).1.contains("even if its worker has crashed"));
 }
 

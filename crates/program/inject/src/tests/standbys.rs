@@ -382,7 +382,7 @@ fn replicas_flag_refuses_to_scale_up_uninjected_pods() {
         refusal(&object, &three).contains("--replicas 0`, wait until they are gone, and give --replicas 3")
     );
     assert!(
-        !injected(&object, &Settings { replicas: Some(2), ..settings() }).1.contains("pods that run already")
+        !injected(&object, &Settings { replicas: Some(2), ..settings() }).1.contains("the existing pods")
     );
     object["spec"]["replicas"] = 0.into();
     object["status"] = json!({"replicas": 1});

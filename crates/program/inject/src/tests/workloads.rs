@@ -124,7 +124,7 @@ fn command_flag_applies_to_one_image_only() {
     assert_eq!(injected(&same, &settings).0.to_string().matches(r#""/shop""#).count(), 2);
     let refused = refusal(&json!([bare("Deployment", "shop"), bare("StatefulSet", "cache")]), &settings);
     assert!(
-        refused.starts_with("statefulset/a: ") && refused.contains("another image than deployment/a"),
+        refused.starts_with("statefulset/a: ") && refused.contains("a different image than deployment/a"),
         "{refused}"
     );
 }
