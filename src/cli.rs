@@ -52,7 +52,7 @@ use quorate_config::masking::masked;
 use quorate_config::{Config, Environment, LoadedConfig, NameRequirement, load_with};
 use quorate_host::files;
 use quorate_supervisor::guardian::ProcessRole;
-use variables::{ParseError, Variables};
+use variables::{EnvFlagValues, ParseError};
 
 /// Leader election by a majority of independent Redis servers.
 #[derive(Debug, Parser)]
@@ -143,7 +143,7 @@ pub fn main() -> Exit {
     };
     let environment = Environment::for_this_process();
     let kind = command_kind::of(&line, &environment);
-    let variables = Variables::read(&line, kind, &environment);
+    let variables = EnvFlagValues::read(&line, kind, &environment);
     let ended = match ChildArguments::parse(&line) {
         Some(child) => child.execute(supervision),
         None => match variables.parse(&line) {
@@ -234,7 +234,7 @@ fn takes_value(subcommand: Option<&&str>, flag: &str) -> bool {
 fn execute(
     command: Command,
     kind: CommandKind,
-    variables: &Variables,
+    variables: &EnvFlagValues,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
     match command {
@@ -338,7 +338,7 @@ fn with_candidate_config(
 ) -> anyhow::Result<Exit> {
     // If the configuration comes from a pipe, refill the pipe after reading it. A child process runs the same
     // command line again, and must read the same text.
-    let pipe = if supervision.is_unguarded() { flags.pipe() } else { None };
+    let pipe = if supervision.is_unguarded() { flags.config_pipe_path() } else { None };
     let text = pipe.as_deref().map(files::read_once).transpose()?;
     let refill_pipe = || match (&pipe, &text) {
         (Some(pipe), Some(text)) => files::refill_pipe(pipe, text).with_context(|| {

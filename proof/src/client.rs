@@ -81,17 +81,17 @@ impl Client {
     }
 
     /// Expects that nobody leads, in a process that knows the servers.
-    pub fn expect_free(&mut self, now: Moment, known: &[Option<KnownVoter>]) {
+    pub fn assume_lease_is_free(&mut self, now: Moment, known: &[Option<KnownVoter>]) {
         if let Program::Quorate(candidate) = &mut self.program {
             let known: Vec<_> = self.configuration.servers().map(|server| known[server]).collect();
-            candidate.expect_free(now, &known);
+            candidate.assume_lease_is_free(now, &known);
         }
     }
 
     /// The memory that a server must still have, if another election's poll can replace one of this leader's.
     #[must_use]
-    pub fn shares_poll(&self, server: usize) -> Option<Instance> {
-        self.candidate()?.shares_poll(self.configuration.voter(server)?)
+    pub fn instance_for_shared_poll(&self, server: usize) -> Option<Instance> {
+        self.candidate()?.instance_for_shared_poll(self.configuration.voter(server)?)
     }
 
     /// How long its driver waits for a response, if the client decides that.
@@ -114,8 +114,8 @@ impl Client {
 
     /// Whether only a promise delays its release.
     #[must_use]
-    pub fn awaits_release(&self) -> bool {
-        self.candidate().is_some_and(Candidate::awaits_release)
+    pub fn is_release_delayed_by_promise(&self) -> bool {
+        self.candidate().is_some_and(Candidate::is_release_delayed_by_promise)
     }
 
     /// Handles an event.

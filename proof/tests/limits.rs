@@ -50,7 +50,7 @@ fn undetected_voter_rollback_allows_two_leaders() {
 }
 
 #[test]
-fn triple_ttl_with_total_data_loss_allows_two_leaders() {
+fn ttls_differing_threefold_allow_two_leaders_after_total_data_loss() {
     assert_violation_is_fenced(Limit::TtlsTooFarApart);
 }
 

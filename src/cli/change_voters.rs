@@ -67,12 +67,12 @@ Exits with 0 when the new list decides, also if it did before; with 1 if it refu
 without formerVoters; and with 69 if it gave up while no quorum of voters responded.";
 
 /// The [`Operator`] that prints progress and asks for confirmation at the terminal.
-struct Terminal {
+struct TerminalOperator {
     /// The configuration names an election, whose holders are always checked.
     has_named_election: bool,
 }
 
-impl Operator for Terminal {
+impl Operator for TerminalOperator {
     fn notify(&mut self, event: ChangeEvent<'_>) -> io::Result<()> {
         output::print_line(&text::event(event, self.has_named_election))
     }
@@ -102,7 +102,7 @@ async fn change(config: &Config, arguments: &ChangeVotersArguments) -> Result<Ex
     };
     let summary = change.summary();
     output::print_line(&text::heading(&summary, &config.key_prefix))?;
-    let mut terminal = Terminal { has_named_election: config.named_election().is_some() };
+    let mut terminal = TerminalOperator { has_named_election: config.named_election().is_some() };
     let outcome = change.run(mode, *timeout, &mut terminal).await?;
     output::print_line(&text::conclusion(&summary, outcome))?;
     Ok(Exit::Success)

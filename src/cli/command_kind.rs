@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn on_exit_implies_job_only_inside_other_election() {
+    fn on_exit_flag_implies_job_only_when_nested_in_other_election() {
         for (inherited, line, kind) in [
             ("", "--once", Job),
             ("", "--acquire-timeout=1s", Job),

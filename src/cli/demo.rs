@@ -40,7 +40,7 @@ pub(super) fn execute(arguments: &DemoArguments) -> anyhow::Result<Exit> {
         );
         return Ok(Exit::Usage);
     }
-    Ok(match if *script { quorate_demo::play_script()? } else { quorate_demo::play_live()? } {
+    Ok(match if *script { quorate_demo::run_scripted()? } else { quorate_demo::run_interactive()? } {
         Outcome::Passed => Exit::Success,
         Outcome::Failed => Exit::Failed,
     })

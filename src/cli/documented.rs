@@ -12,7 +12,7 @@ use quorate_config::keys::find;
 use quorate_testkit::manual::sync_parts;
 
 use super::Arguments;
-use super::help::GROUPS;
+use super::help::COMMAND_GROUPS;
 
 #[test]
 fn command_reference_matches_help() {
@@ -20,20 +20,20 @@ fn command_reference_matches_help() {
     root.build();
     let mut index = "| command | what it does |\n|---|---|\n".to_owned();
     let mut parts = BTreeMap::new();
-    for &name in GROUPS.iter().flat_map(|(_, names)| *names) {
+    for &name in COMMAND_GROUPS.iter().flat_map(|(_, names)| *names) {
         let command = root.find_subcommand_mut(name).unwrap();
-        let about = markdown(&command.get_about().unwrap().to_string());
+        let about = help_to_markdown(&command.get_about().unwrap().to_string());
         writeln!(index, "| [`{name}`](#quorate-{name}) | {about} |").unwrap();
-        parts.insert(name, section(command));
+        parts.insert(name, command_reference_section(command));
     }
     parts.insert("index", index);
     sync_parts("reference/commands.md", parts);
 }
 
 /// The blocks are marked `bash`, because tests run every `sh` block of the page. `examples.rs` parses these examples.
-fn section(command: &mut Command) -> String {
+fn command_reference_section(command: &mut Command) -> String {
     let usage = command.render_usage().to_string().replace("Usage: ", "");
-    let about = markdown(&command.get_long_about().or(command.get_about()).unwrap().to_string());
+    let about = help_to_markdown(&command.get_long_about().or(command.get_about()).unwrap().to_string());
     let after = command.get_after_help().unwrap().to_string().replace("Examples:\n", "");
     let (examples, notes): (Vec<&str>, Vec<_>) = after.split("\n\n").partition(|text| text.starts_with("  "));
     let mut paragraphs = vec![
@@ -43,22 +43,22 @@ fn section(command: &mut Command) -> String {
         format!("```bash\n{}\n```", examples.join("\n\n")).replace("\n  ", "\n"),
     ];
     let shown = command.get_arguments().filter(|flag| !flag.is_hide_set() && flag.get_id() != "help");
-    let (shared, mut own): (Vec<&Arg>, Vec<_>) = shown.partition(|flag| is_shared(flag));
+    let (shared, mut own): (Vec<&Arg>, Vec<_>) = shown.partition(|flag| is_config_key_flag(flag));
     own.sort_by_key(|flag| heading(flag));
     for group in own.chunk_by(|one, next| heading(one) == heading(next)) {
-        paragraphs.extend(heading(group[0]).map(|text| format!("{}:", markdown(text))));
-        let rows: String = group.iter().copied().map(row).collect();
+        paragraphs.extend(heading(group[0]).map(|text| format!("{}:", help_to_markdown(text))));
+        let rows: String = group.iter().copied().map(flag_table_row).collect();
         paragraphs.push(format!("| option | meaning |\n|---|---|{rows}"));
     }
     if !shared.is_empty() {
         paragraphs.push("It also takes the [configuration flags](configuration.md).".to_owned());
     }
-    paragraphs.extend(notes.into_iter().map(markdown));
+    paragraphs.extend(notes.into_iter().map(help_to_markdown));
     paragraphs.join("\n\n")
 }
 
 /// Whether the flag comes from the table of keys. A command's own flag may have the same name, but not that heading.
-fn is_shared(flag: &Arg) -> bool {
+fn is_config_key_flag(flag: &Arg) -> bool {
     let id = flag.get_id().as_str();
     heading(flag) != flag.get_help_heading() && (id == "config" || find(id).is_some())
 }
@@ -68,8 +68,8 @@ fn heading(flag: &Arg) -> Option<&str> {
     flag.get_help_heading().filter(|heading| !heading.starts_with("Configuration"))
 }
 
-fn row(flag: &Arg) -> String {
-    let mut help = markdown(&flag.get_long_help().or(flag.get_help()).unwrap().to_string());
+fn flag_table_row(flag: &Arg) -> String {
+    let mut help = help_to_markdown(&flag.get_long_help().or(flag.get_help()).unwrap().to_string());
     let defaults = flag.get_default_values().iter().map(|value| value.display().to_string()).collect();
     let values = flag.get_possible_values().into_iter().filter(|value| !value.is_hide_set());
     let values: Vec<String> = values.map(|value| value.get_name().to_owned()).collect();
@@ -84,7 +84,7 @@ fn row(flag: &Arg) -> String {
 }
 
 /// Turns the names of pages into links, and words that Markdown would alter, such as flags, into code.
-fn markdown(help: &str) -> String {
+fn help_to_markdown(help: &str) -> String {
     let mark = |word: &str| {
         let bare = word.trim_matches(|letter| " \n()[]'.,:;".contains(letter));
         if let Some(page) = bare.strip_prefix("docs/") {

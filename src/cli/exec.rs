@@ -21,12 +21,12 @@ use quorate_supervisor::isolation::PidNamespace;
 use super::flags::{ConfigFlags, parse_duration, parse_positive_duration};
 use super::health_flags::HealthFlags;
 use super::since::{self, SINCE_0_2, SINCE_0_3};
-use super::variables::{self, Variables};
+use super::variables::{self, EnvFlagValues};
 use super::{Exit, Supervision, output, with_candidate_config};
 
 /// Run a command only on the leader, and stop it before another candidate leads
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = variables::move_env_to_help, groups = since::groups())]
+#[command(after_help = EXAMPLES, mut_args = variables::move_env_to_help, groups = since::version_arg_groups())]
 #[command(group = ArgGroup::new("gives_up").args(["once", "acquire_timeout"]).multiple(true))]
 pub(super) struct ExecArguments {
     /// Run a job on one of the hosts that start it within 30s; the others exit with 0
@@ -34,7 +34,7 @@ pub(super) struct ExecArguments {
     once: bool,
     /// The signal that asks the command to stop. A shell forwards no signals, so let it start a server with `exec`, above
     /// all for WINCH, which the shell ignores [default: TERM]
-    #[arg(long, env = "QUORATE_STOP_SIGNAL", value_name = "SIGNAL", value_parser = signal)]
+    #[arg(long, env = "QUORATE_STOP_SIGNAL", value_name = "SIGNAL", value_parser = parse_signal)]
     stop_signal: Option<Signal>,
     /// What to do when the command exits by itself. release: hand over and campaign again; restart: after exit code 0, rerun
     /// it under the same lease; exit: exit with its code; hold: keep leading without it [default: release]
@@ -88,7 +88,7 @@ pub(super) struct ExecArguments {
         default_value = "1",
         allow_hyphen_values = true,
         value_name = "N",
-        value_parser = limit
+        value_parser = parse_limit
     )]
     limit: usize,
     /// Run the command in a PID namespace of its own, so that the kernel kills all of its processes at once; auto: if
@@ -194,7 +194,7 @@ that time.";
 pub(super) fn execute(
     arguments: &mut ExecArguments,
     kind: CommandKind,
-    variables: &Variables,
+    variables: &EnvFlagValues,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
     arguments.config.0.is_job = kind == CommandKind::Job;
@@ -287,12 +287,12 @@ impl ExecArguments {
     }
 }
 
-fn limit(text: &str) -> Result<usize, String> {
+fn parse_limit(text: &str) -> Result<usize, String> {
     let limit = text.parse().ok().filter(|limit| (1..=MAX_SLOTS).contains(limit));
     limit.ok_or_else(|| format!("must be 1 to {MAX_SLOTS}: how many may run the command at a time"))
 }
 
-fn signal(text: &str) -> Result<Signal, String> {
+fn parse_signal(text: &str) -> Result<Signal, String> {
     let name = text.to_ascii_uppercase();
     let name = if name.starts_with("SIG") { name } else { format!("SIG{name}") };
     let number = || text.parse().ok().and_then(|number: i32| Signal::try_from(number).ok());

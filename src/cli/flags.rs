@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches, value_parser};
 use quorate_config::keys::{
-    CONFIG_ENVIRONMENT, ELECTION, FORMER_VOTERS, HARD_FENCE, KEYS, Key, SOCKET, SOCKET_MODE, VOTER_LISTS,
+    CONFIG_FILE_VARIABLE, ELECTION, FORMER_VOTERS, HARD_FENCE, KEYS, Key, SOCKET, SOCKET_MODE, VOTER_LISTS,
     VOTERS, environment_name, find,
 };
 use quorate_config::{Flags, LIST_SEPARATOR, NameRequirement, duration};
@@ -30,8 +30,8 @@ impl ConfigFlags {
     }
 
     /// The configuration file, named by flag or environment, if it is a pipe and so can be read only once.
-    pub(super) fn pipe(&self) -> Option<PathBuf> {
-        let from_environment = || std::env::var_os(CONFIG_ENVIRONMENT).map(PathBuf::from);
+    pub(super) fn config_pipe_path(&self) -> Option<PathBuf> {
+        let from_environment = || std::env::var_os(CONFIG_FILE_VARIABLE).map(PathBuf::from);
         self.0.file.clone().or_else(from_environment).filter(|file| files::is_pipe(file))
     }
 }
@@ -47,7 +47,7 @@ impl Args for ConfigFlags {
         command
             .next_help_heading("Configuration (overrides QUORATE_* and the file)")
             .arg(file.help(format!("The YAML file [default: {default}]")))
-            .args(KEYS.iter().filter_map(argument))
+            .args(KEYS.iter().filter_map(argument_for_key))
     }
 
     fn augment_args_for_update(command: Command) -> Command {
@@ -79,7 +79,7 @@ impl FromArgMatches for ConfigFlags {
     }
 }
 
-fn argument(key: &Key) -> Option<Arg> {
+fn argument_for_key(key: &Key) -> Option<Arg> {
     let argument = Arg::new(key.path).long(key.flag?.trim_start_matches('-')).value_name(key.value);
     let words = key.possible_values().unwrap_or_default();
     let default = if key.default.starts_with("none") { String::new() } else { markdown_to_text(key.default) };

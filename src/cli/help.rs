@@ -7,7 +7,7 @@ use clap::{Arg, Command, CommandFactory};
 use super::Arguments;
 
 /// The groups of commands in the help. A build may lack some of these commands.
-pub(super) const GROUPS: [(&str, &[&str]); 6] = [
+pub(super) const COMMAND_GROUPS: [(&str, &[&str]); 6] = [
     ("Elect a leader", &["run", "exec", "agent"]),
     ("In Kubernetes", &["inject", "injector"]),
     ("Inspect", &["status", "history", "wait", "check"]),
@@ -72,15 +72,17 @@ pub(super) fn command() -> Command {
         let full_help = format!("quorate help {}", command.get_name());
         with_short_help(with_common_flags_first(command), &full_help)
     });
-    let template =
-        format!("{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{}{{after-help}}", groups(&root));
+    let template = format!(
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{}{{after-help}}",
+        format_command_groups(&root)
+    );
     root.help_template(template)
 }
 
-fn groups(root: &Command) -> String {
+fn format_command_groups(root: &Command) -> String {
     let header = root.get_styles().get_header();
     let mut text = String::new();
-    for (title, names) in GROUPS {
+    for (title, names) in COMMAND_GROUPS {
         let commands = names.iter().filter_map(|name| root.find_subcommand(name));
         // Padded, so that all groups have the same columns.
         let rows = commands.zip(0..).map(|(command, order)| {

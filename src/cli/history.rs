@@ -86,8 +86,8 @@ async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow:
     Ok(Exit::Success)
 }
 
-fn table(history: &[Tenure], leading: &[Term], paint: ColourMode) -> String {
-    paint.table(HEADINGS, entries(history).iter().map(|entry| (TextStyle::None, row(entry, leading))))
+fn table(history: &[Tenure], leading: &[Term], colour_mode: ColourMode) -> String {
+    colour_mode.table(HEADINGS, entries(history).iter().map(|entry| (TextStyle::None, row(entry, leading))))
 }
 
 fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 9] {
@@ -109,12 +109,12 @@ fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 9] {
         or_dash(to.as_deref().and_then(|to| format_elapsed(from, to))),
         or_dash(ended.as_ref().map(|ended| format!("{ended}{by}{}", exit_details(tenure)))),
         or_dash(nobody_led_ms.map(format_gap)),
-        churn(entry),
+        describe_churn(entry),
     ]
 }
 
 /// How many changes of an entry count as churn, with the reasons that the other columns do not show.
-fn churn(entry: &Entry<'_>) -> String {
+fn describe_churn(entry: &Entry<'_>) -> String {
     let reason = entry.cause.and_then(|cause| match cause {
         Cause::Disruption => Some("no rollout"),
         Cause::RestartLoop => Some("restart loop"),

@@ -21,7 +21,7 @@ use quorate_registry::Registries;
 
 use super::registry_flags::RegistryFlags;
 use super::{Exit, output};
-use reuse::Source;
+use reuse::FlagSettingsSource;
 use values::{ShellWords, name, secret, words};
 use wrapping::WrappingFlags;
 
@@ -174,7 +174,7 @@ Rollout that has the label quorate.dev/inject: enabled, or that --only names. St
 what was left alone. More: docs/kubernetes/install.md.";
 
 pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
-    let mut source = match (!arguments.remove).then(|| Source::new(arguments)).transpose() {
+    let mut source = match (!arguments.remove).then(|| FlagSettingsSource::new(arguments)).transpose() {
         Ok(source) => source,
         Err(message) => {
             output::print_error(&message);
@@ -299,7 +299,7 @@ impl InjectArguments {
         self.wrapping.refuse_newer_options(&settings)?;
         settings.options.extend(former);
         let flags = self.candidate_flags(&settings)?;
-        settings.variables = checks::variables(&flags);
+        settings.variables = checks::flags_as_env_vars(&flags);
         checks::validate_configuration(flags, &settings)?;
         Ok(settings)
     }

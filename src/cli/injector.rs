@@ -40,7 +40,7 @@ pub(super) struct InjectorArguments {
     #[arg(long, requires = "webhook_configuration", value_name = "NAME")]
     host: Option<String>,
     /// For how long each of its own certificates is valid
-    #[arg(long, value_name = "DURATION", default_value = "8760h", value_parser = lifetime)]
+    #[arg(long, value_name = "DURATION", default_value = "8760h", value_parser = parse_certificate_lifetime)]
     certificate_lifetime: Duration,
     /// Log in at registries with the pull secret of this name, if a pod has it; * allows all. May be repeated
     #[arg(long, value_name = "NAME")]
@@ -55,10 +55,10 @@ pub(super) struct InjectorArguments {
     #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = parse_delay)]
     shutdown_delay: Duration,
     /// The minimum level that is logged
-    #[arg(long, value_name = "LEVEL", default_value = "info", value_parser = one_of(LogLevel::ALL, LogLevel::word))]
+    #[arg(long, value_name = "LEVEL", default_value = "info", value_parser = choice_parser(LogLevel::ALL, LogLevel::word))]
     log_level: LogLevel,
     /// The format of the log
-    #[arg(long, value_name = "FORMAT", default_value = "auto", value_parser = one_of(LogFormat::ALL, LogFormat::word))]
+    #[arg(long, value_name = "FORMAT", default_value = "auto", value_parser = choice_parser(LogFormat::ALL, LogFormat::word))]
     log_format: LogFormat,
     /// Flags of `quorate inject` for all pods. A pod's annotations add more
     #[arg(last = true, required = true, value_name = "FLAG")]
@@ -77,7 +77,7 @@ A pod with the label quorate.dev/inject: enabled gets what `quorate inject` give
 flag of that command that concerns a pod is an annotation: --port 9000 is quorate.dev/port: \"9000\". More: \
 docs/kubernetes/webhook.md.";
 
-fn lifetime(text: &str) -> Result<Duration, &'static str> {
+fn parse_certificate_lifetime(text: &str) -> Result<Duration, &'static str> {
     let allowed = MIN_CERTIFICATE_LIFETIME..=MAX_CERTIFICATE_LIFETIME;
     duration::parse(text)
         .filter(|lifetime| allowed.contains(lifetime))
@@ -88,7 +88,7 @@ fn parse_delay(text: &str) -> Result<Duration, &'static str> {
     duration::parse(text).ok_or("give a duration such as 5s")
 }
 
-fn one_of<T: Copy + Default + Send + Sync + 'static>(
+fn choice_parser<T: Copy + Default + Send + Sync + 'static>(
     all: &'static [T],
     word: fn(T) -> &'static str,
 ) -> impl TypedValueParser<Value = T> {

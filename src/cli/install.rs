@@ -36,8 +36,9 @@ pub(super) fn execute(arguments: &InstallArguments) -> anyhow::Result<Exit> {
         bail!("{} is not a directory: make it, or mount the volume there", directory.display());
     }
     let target = directory.join("quorate");
-    files::replace(&target, copy).with_context(|| format!("cannot write {}", target.display()))?;
-    if executable::is_dynamic(&target) {
+    files::replace(&target, copy_own_executable)
+        .with_context(|| format!("cannot write {}", target.display()))?;
+    if executable::is_dynamically_linked(&target) {
         output::print_error(
             "this program needs the C library that it was built with: in an image without it the copy does not run \
              (`make static` builds one that does)",
@@ -48,7 +49,7 @@ pub(super) fn execute(arguments: &InstallArguments) -> anyhow::Result<Exit> {
 }
 
 /// Copies the program that runs now, also if its file has been replaced meanwhile.
-fn copy(file: &mut File) -> io::Result<()> {
+fn copy_own_executable(file: &mut File) -> io::Result<()> {
     let mut from = File::open("/proc/self/exe")?;
     io::copy(&mut from, file)?;
     file.set_permissions(Permissions::from_mode(0o755))?;

@@ -21,7 +21,7 @@ pub(super) struct PauseArguments {
     #[arg(long = "for", allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_pause_duration)]
     lasts: Duration,
     /// The reason for the pause, shown in the status and the log; at most 200 characters
-    #[arg(long, value_name = "TEXT", value_parser = reason)]
+    #[arg(long, value_name = "TEXT", value_parser = parse_reason)]
     reason: Option<String>,
     #[command(flatten)]
     pub(super) common: CommonArguments,
@@ -99,7 +99,7 @@ fn parse_pause_duration(text: &str) -> Result<Duration, String> {
     requested.ok_or_else(|| "give a duration from 1s to 720h, with its unit, as 30m or 2h".to_owned())
 }
 
-fn reason(text: &str) -> Result<String, String> {
+fn parse_reason(text: &str) -> Result<String, String> {
     let reason = printable(&text.split_whitespace().collect::<Vec<_>>().join(" "));
     let is_valid = !reason.is_empty() && reason.chars().count() <= MAX_REASON_LENGTH;
     is_valid.then_some(reason).ok_or_else(|| format!("give 1 to {MAX_REASON_LENGTH} characters"))
@@ -111,7 +111,7 @@ impl CommonArguments {
     }
 
     /// The elections that the command is for, as text.
-    fn subject(&self, config: &Config) -> String {
+    fn describe_target(&self, config: &Config) -> String {
         if self.all { "all elections".to_owned() } else { format!("election {}", config.election) }
     }
 }
@@ -150,7 +150,7 @@ pub(super) fn resume(
     };
     match common.output {
         OutputFormat::Json => output::print_json(&report)?,
-        OutputFormat::Text => print_resumed(&report, &common.subject(&config))?,
+        OutputFormat::Text => print_resumed(&report, &common.describe_target(&config))?,
     }
     Ok(Exit::Success)
 }
@@ -180,7 +180,7 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
             let stopping = stopping_leaders_text(leaders, arguments.dry_run);
             output::print(&format!(
                 "{}: {would}{}{stopping}\n",
-                arguments.subject(config),
+                arguments.describe_target(config),
                 pause.sentence()
             ))?;
         }
@@ -265,8 +265,8 @@ mod tests {
         for wrong in ["", "900ms", "721h", "2", "-1h", "for ever"] {
             assert!(parse_pause_duration(wrong).is_err(), "{wrong}");
         }
-        assert_eq!(reason("two\nlines\t1").as_deref(), Ok("two lines 1"));
-        assert_eq!(reason(" a \u{1b}[31m b "), Ok(r"a \u{1b}[31m b".to_owned()));
-        assert!(reason(" ").is_err() && reason(&"x".repeat(201)).is_err());
+        assert_eq!(parse_reason("two\nlines\t1").as_deref(), Ok("two lines 1"));
+        assert_eq!(parse_reason(" a \u{1b}[31m b "), Ok(r"a \u{1b}[31m b".to_owned()));
+        assert!(parse_reason(" ").is_err() && parse_reason(&"x".repeat(201)).is_err());
     }
 }

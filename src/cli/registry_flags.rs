@@ -9,13 +9,13 @@ use quorate_registry::{Mirror, RegistrySettings};
 #[derive(Clone, Debug, Args)]
 pub(super) struct RegistryFlags {
     /// Ask this registry by plain HTTP, which shows its login to the network. May be repeated
-    #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = host)]
+    #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = parse_host)]
     insecure_registry: Vec<String>,
     /// Ask this mirror before the registry, as containerd does; * stands for any registry. May be repeated
     #[arg(long, value_name = "REGISTRY=HOST[/PATH]", value_parser = str::parse::<Mirror>)]
     registry_mirror: Vec<Mirror>,
     /// Contact only this registry and the mirrors; * stands for a part of the host's name. May be repeated [default: all]
-    #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = host_pattern)]
+    #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = parse_host_pattern)]
     allowed_registry: Vec<String>,
     /// Certificate authorities of registries in PEM, in addition to those of the system
     #[arg(long, value_name = "FILE")]
@@ -35,13 +35,13 @@ impl RegistryFlags {
     }
 }
 
-fn host_pattern(text: &str) -> Result<String, String> {
+fn parse_host_pattern(text: &str) -> Result<String, String> {
     let pattern = text.trim().to_lowercase();
     let pattern = pattern.trim_start_matches("https://").trim_start_matches("http://").trim_end_matches('/');
-    host(&pattern.replace('*', "a")).map(|_| pattern.to_owned())
+    parse_host(&pattern.replace('*', "a")).map(|_| pattern.to_owned())
 }
 
-fn host(text: &str) -> Result<String, String> {
+fn parse_host(text: &str) -> Result<String, String> {
     let text = text.trim().to_lowercase();
     let address = text.strip_prefix("http://").unwrap_or(&text).trim_end_matches('/');
     let (host, port) = address.split_once(':').unwrap_or((address, "80"));

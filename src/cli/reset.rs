@@ -8,7 +8,7 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_admin::reset::{Leftover, Reset, ResetError, ResetEvent, ResetRefusal};
+use quorate_admin::reset::{IncompleteReset, Reset, ResetError, ResetEvent, ResetRefusal};
 use quorate_config::{Config, LoadedConfig};
 
 use self::countdown::Countdown;
@@ -76,11 +76,11 @@ async fn reset(
     needs_confirmation: bool,
 ) -> Result<Exit, ResetError> {
     let reset = Reset::prepare(config, &arguments.gone, arguments.max_ttl).await?;
-    if reset.plan().removable.is_empty() {
+    if reset.plan().voters_to_reset.is_empty() {
         output::print(&text::nothing_to_remove(&config.key_prefix))?;
         return Ok(print_leftovers(reset.unread().as_slice()));
     }
-    output::print(&text::plan(config, &reset))?;
+    output::print(&text::describe_plan(config, &reset))?;
     if needs_confirmation && !output::is_confirmed("All candidates must be stopped. Remove this data now?")? {
         output::print("nothing was removed\n")?;
         return Ok(Exit::Failed);
@@ -90,14 +90,16 @@ async fn reset(
         match event {
             ResetEvent::Watching(left) => countdown.show(left),
             ResetEvent::WatchEnded => countdown.end(),
-            ResetEvent::Removed(voters) => output::print(&text::removed(&config.key_prefix, voters))?,
+            ResetEvent::Removed(voters) => {
+                output::print(&text::describe_removal(&config.key_prefix, voters))?;
+            }
         }
         Ok(())
     });
     Ok(print_leftovers(&removing.await?))
 }
 
-fn print_leftovers(leftovers: &[Leftover]) -> Exit {
+fn print_leftovers(leftovers: &[IncompleteReset]) -> Exit {
     for leftover in leftovers {
         output::print_error(&leftover.to_string());
     }

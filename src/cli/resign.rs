@@ -36,7 +36,7 @@ pub(super) struct ResignArguments {
     #[arg(long, conflicts_with_all = ["election", "address"])]
     all: bool,
     /// The address of the candidate [default: this host, at the port of http.listen]
-    #[arg(long, value_name = "HOST:PORT", value_parser = address)]
+    #[arg(long, value_name = "HOST:PORT", value_parser = parse_address)]
     address: Option<String>,
     /// The file with the candidate's token, to ask from another host [default, for a candidate on this host: http.resignTokenFile]
     #[arg(long, value_name = "FILE")]
@@ -103,7 +103,7 @@ fn parse_cooldown(text: &str) -> Result<Duration, String> {
     })
 }
 
-fn address(text: &str) -> Result<String, String> {
+fn parse_address(text: &str) -> Result<String, String> {
     let is_port = |port: &str| port.parse::<u16>().is_ok_and(|port| port > 0);
     let is_host = |host: &str| {
         let is_v6 = host.starts_with('[') && host.ends_with(']');
@@ -149,7 +149,7 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
     };
     match format {
         OutputFormat::Json => output::print_json(&report)?,
-        OutputFormat::Text => output::print(&text(&report))?,
+        OutputFormat::Text => output::print(&format_report(&report))?,
     }
     warn_of_leaderless(std::slice::from_ref(&report), arguments);
     if let Some(host) = host {
@@ -198,14 +198,14 @@ fn print_event(event: ResignEvent<'_>, format: OutputFormat) -> io::Result<()> {
 }
 
 /// Describes the leaders after the handover.
-fn text(report: &ResignReport) -> String {
+fn format_report(report: &ResignReport) -> String {
     match report {
-        ResignReport::One(report) => single_text(report),
-        ResignReport::Several(report) => set_text(report),
+        ResignReport::One(report) => format_single_report(report),
+        ResignReport::Several(report) => format_set_report(report),
     }
 }
 
-fn single_text(report: &SingleResignReport) -> String {
+fn format_single_report(report: &SingleResignReport) -> String {
     match report.leader.as_ref().zip(report.took_ms) {
         Some((next, ms)) => format!("{} leads term {}, seen after {ms} ms\n", next.name(), next.term),
         None if report.released.is_some() => "nobody leads yet; is there another candidate?\n".to_owned(),
@@ -213,7 +213,7 @@ fn single_text(report: &SingleResignReport) -> String {
     }
 }
 
-fn set_text(report: &SetResignReport) -> String {
+fn format_set_report(report: &SetResignReport) -> String {
     let mut shares: BTreeMap<String, usize> = BTreeMap::new();
     for leader in report.elections.iter().filter_map(|one| one.leader.as_ref()) {
         *shares.entry(leader.name()).or_default() += 1;
@@ -240,11 +240,11 @@ mod tests {
     #[test]
     fn address_flag_requires_host_and_port() {
         for good in ["localhost:9797", "10.1.2.3:1", "[::1]:9797", "orders-0.orders:65535"] {
-            assert_eq!(address(good).unwrap(), good);
+            assert_eq!(parse_address(good).unwrap(), good);
         }
         for bad in ["", "localhost", ":9797", "host:0", "host:65536", "http://host:9797", "::1:9797", "a@b:1"]
         {
-            assert!(address(bad).is_err(), "{bad}");
+            assert!(parse_address(bad).is_err(), "{bad}");
         }
     }
 }

@@ -7,12 +7,12 @@ use quorate_config::LoadedConfig;
 use super::flags::ConfigFlags;
 use super::health_flags::HealthFlags;
 use super::since::{self, SINCE_0_3};
-use super::variables::{self, Variables};
+use super::variables::{self, EnvFlagValues};
 use super::{Exit, Supervision, output};
 
 /// Campaign for leadership, and report over HTTP who leads
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = variables::move_env_to_help, groups = since::groups())]
+#[command(after_help = EXAMPLES, mut_args = variables::move_env_to_help, groups = since::version_arg_groups())]
 pub(super) struct RunArguments {
     /// Print the effective configuration as YAML, passwords masked, and exit
     #[arg(long)]
@@ -58,7 +58,7 @@ Under nohup, SIGHUP does nothing.";
 pub(super) fn execute(
     loaded: LoadedConfig,
     arguments: &RunArguments,
-    variables: &Variables,
+    variables: &EnvFlagValues,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
     if arguments.print_config {

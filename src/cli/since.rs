@@ -11,12 +11,12 @@ pub(super) const SINCE_0_5: &str = "0.5";
 const VERSIONS: [&str; 3] = [SINCE_0_2, SINCE_0_3, SINCE_0_5];
 
 /// One group per version. Unless a command declares them, clap allows only one flag of each.
-pub(super) fn groups() -> impl Iterator<Item = ArgGroup> {
+pub(super) fn version_arg_groups() -> impl Iterator<Item = ArgGroup> {
     VERSIONS.into_iter().map(|version| ArgGroup::new(version).multiple(true))
 }
 
 /// The flags of a command that name a version, each with that version.
-pub(super) fn flags<A: Args>() -> Vec<(String, &'static str)> {
+pub(super) fn flags_with_min_version<A: Args>() -> Vec<(String, &'static str)> {
     let mut command = A::augment_args(Command::new("quorate"));
     // This fills the groups.
     command.build();

@@ -146,12 +146,12 @@ async fn watch_status(config: &Config, output: TableFormat) -> anyhow::Result<Ex
 }
 
 /// Formats the status as a table. `wall_us` is this host's Unix time.
-fn as_table(status: &Status, wall_us: u64, paint: ColourMode) -> String {
+fn as_table(status: &Status, wall_us: u64, colour_mode: ColourMode) -> String {
     let elections = match &status.elections {
-        StatusReport::One(report) => table::table(report, wall_us, paint),
-        StatusReport::Several(set) => set::table(set, paint),
+        StatusReport::One(report) => table::table(report, wall_us, colour_mode),
+        StatusReport::Several(set) => set::table(set, colour_mode),
     };
-    elections + &groups::table(&status.groups, paint)
+    elections + &groups::table(&status.groups, colour_mode)
 }
 
 /// Summarizes the status in one line, for `--watch`.

@@ -16,10 +16,10 @@ use super::command_kind::{flag_values, has_acquire_timeout};
 use super::{Arguments, clap_error_message};
 
 /// A command has one health check, so any of these flags overrides the variables of all four.
-const HEALTH_CHECKS: [&str; 4] = ["--health-http", "--health-tcp", "--health-cmd", "--health-probe"];
+const HEALTH_CHECK_FLAGS: [&str; 4] = ["--health-http", "--health-tcp", "--health-cmd", "--health-probe"];
 
 /// The flags that the environment adds to a command line, with their values.
-pub(super) struct Variables(Vec<(&'static str, OsString)>);
+pub(super) struct EnvFlagValues(Vec<(&'static str, OsString)>);
 
 /// Why a command line is not run.
 pub(super) enum ParseError {
@@ -29,7 +29,7 @@ pub(super) enum ParseError {
     Variable(String),
 }
 
-impl Variables {
+impl EnvFlagValues {
     /// Reads the variables that apply to the command of `line`, and that no flag overrides.
     pub(super) fn read(line: &[OsString], kind: CommandKind, environment: &Environment) -> Self {
         let is_given = |flag: &str| !flag_values(line, flag).is_empty();
@@ -42,8 +42,8 @@ impl Variables {
             Some("run") => flag.starts_with("--health-"),
             _ => false,
         };
-        let has_check = HEALTH_CHECKS.into_iter().any(is_given);
-        let is_overridden = |flag: &str| is_given(flag) || has_check && HEALTH_CHECKS.contains(&flag);
+        let has_check = HEALTH_CHECK_FLAGS.into_iter().any(is_given);
+        let is_overridden = |flag: &str| is_given(flag) || has_check && HEALTH_CHECK_FLAGS.contains(&flag);
         let open = SERVICE_FLAGS.iter().copied().filter(|flag| applies(flag) && !is_overridden(flag));
         Self(open.filter_map(|flag| Some((flag, environment.raw(&variable(flag))?.to_owned()))).collect())
     }
@@ -91,7 +91,7 @@ fn replace_flags_with_variables(message: &str, flags: &[&str]) -> String {
     pieces.collect()
 }
 
-/// Moves a flag's `env` into its help, so that [`Variables`] reads the variable, and clap does not.
+/// Moves a flag's `env` into its help, so that [`EnvFlagValues`] reads the variable, and clap does not.
 pub(super) fn move_env_to_help(argument: Arg) -> Arg {
     match argument.get_env().map(|name| name.display().to_string()) {
         Some(name) => with_variable(argument.env(None), &name),

@@ -146,15 +146,15 @@ struct PollResult {
 async fn poll_leader(elections: &ElectionPoller<'_>, expected: Option<&str>) -> PollResult {
     let result = elections.poll().await;
     let (situation, success) = match &result {
-        StatusReport::One(report) => (situation(report), success_line(report, expected)),
+        StatusReport::One(report) => (describe_election_state(report), success_line(report, expected)),
         StatusReport::Several(set) => {
             let all = format!("{} elections have a leader\n", set.elections.len());
-            (situation_of_set(set), set.without_leader.is_empty().then_some(all))
+            (describe_set_state(set), set.without_leader.is_empty().then_some(all))
         }
     };
     let errors = match &result {
-        StatusReport::One(report) => errors(report),
-        StatusReport::Several(set) => set.elections.first().map(errors).unwrap_or_default(),
+        StatusReport::One(report) => voter_errors(report),
+        StatusReport::Several(set) => set.elections.first().map(voter_errors).unwrap_or_default(),
     };
     PollResult { has_quorum: result.has_quorum(), situation, errors, success }
 }
@@ -165,12 +165,12 @@ async fn poll_voters(elections: &ElectionPoller<'_>) -> PollResult {
     PollResult {
         has_quorum: report.has_quorum(),
         situation: format!("not back: {}; `quorate status` says why", awaited.join(", ")),
-        errors: errors(&report),
+        errors: voter_errors(&report),
         success: awaited.is_empty().then(|| "all voters are back\n".to_owned()),
     }
 }
 
-fn errors(report: &Report) -> Vec<String> {
+fn voter_errors(report: &Report) -> Vec<String> {
     if report.has_quorum() {
         return Vec::new();
     }
@@ -182,7 +182,7 @@ fn errors(report: &Report) -> Vec<String> {
 }
 
 /// Who leads, or why no leader is seen.
-fn situation(report: &Report) -> String {
+fn describe_election_state(report: &Report) -> String {
     match &report.leader {
         Some(LeaderReport { leader, .. }) => {
             format!("{} leads term {}", leader.identity.as_deref().unwrap_or("unknown"), leader.term)
@@ -195,7 +195,7 @@ fn situation(report: &Report) -> String {
     }
 }
 
-fn situation_of_set(set: &SetReport) -> String {
+fn describe_set_state(set: &SetReport) -> String {
     let all = set.elections.len();
     let without = set.without_leader.len();
     let is_paused = |report: &&Report| report.leader.is_none() && report.pause.is_some();

@@ -169,7 +169,7 @@ fn campaigns_started_while_paused_batch_reads_and_wait() {
 
 #[test]
 #[ignore = "takes long"]
-fn campaigns_survive_other_runtime_and_deregister_on_exit() {
+fn campaigns_survive_shutdown_of_other_runtime_and_deregister_on_exit() {
     let servers = Voters::warmed_up(3, TTL);
     let program = Program::new("first", &servers);
     let start = |runtime: &Runtime, number| {

@@ -172,11 +172,11 @@ fn run_chaos_for(whole: Duration, seed: u64) {
         run.totals;
     let injected = faults.values().sum::<usize>();
     let took = since(begun).as_secs();
-    let (acts, refused) = run.resource.counts();
+    let (accepted, refused) = run.resource.counts();
     println!(
         "{injected} faults in {storms} storms survived in {took} s, never two leaders by {responses} answers,"
     );
-    println!("{events} events and {acts} acts; {refused} late acts refused;");
+    println!("{events} events and {accepted} acts; {refused} late acts refused;");
     println!("a lock held {} times while the voters changed, never by two;", run.holds.count());
     println!("{validities} successors waited for the reported validity;");
     println!("steady readiness in {quiet:.1?} without faults or stalls;");

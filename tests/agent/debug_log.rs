@@ -75,7 +75,7 @@ fn debug_log_explains_pause() {
 }
 
 #[test]
-fn repeats_log_at_trace_and_info_omits_spans() {
+fn renewals_log_at_trace_level_and_info_level_omits_spans() {
     const TTL: Duration = Duration::from_secs(5);
     let (_voters, urls) = voters_with_password(TTL);
     let launch = Launch::new("web-1", urls, TTL).without("--log-level").without("info");

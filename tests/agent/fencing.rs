@@ -110,7 +110,7 @@ fn file_script_refuses_stale_write() {
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn claim_before_read_fences_older_terms() {
+fn claim_before_read_makes_resource_reject_older_terms() {
     assert_claim_fences_older_terms(&Postgres::start());
     assert_claim_fences_older_terms(&Redis::start());
     assert_claim_fences_older_terms(&Service::start());

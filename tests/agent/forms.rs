@@ -421,7 +421,7 @@ fn rebalancing_does_not_undo_switchover(form: Form) {
 
 #[test]
 #[ignore = "takes long"]
-fn failing_set_member_reclaims_share_with_growing_backoff() {
+fn candidate_with_failing_commands_retakes_shards_with_growing_backoff() {
     let fixture = FormFixture::new(Form { program: Program::Exec, is_set: true }, Duration::from_secs(2));
     let healthy = fixture.launch("sound", &[]).start();
     eventually("it runs all", || log_lines(&healthy.log(), "command started").len() >= NAMES.len());

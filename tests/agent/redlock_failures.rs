@@ -24,7 +24,7 @@
 //! | one voter down makes acquisition fail and orphans keys | `elections::election_with_one_voter_down_leaves_no_orphan_keys` |
 //! | renewal busy-loops | `crates/testing/sim`: `five_voters::renewal_and_poll_rates_match_configuration` |
 //! | lost keys are never restored | `restarts::leader_survives_rolling_voter_restarts`, `failover::…` |
-//! | restored keys are counted as renewals | order of messages: `core` tests `readmission_needs_fresh_quorum_confirms`, `renewal_validity_starts_at_send_time`, and those of the ledger |
+//! | restored keys are counted as renewals | order of messages: `core` tests `wiped_voter_is_readmitted_only_after_majority_reconfirms_lease`, `renewal_validity_starts_at_send_time`, and those of the ledger |
 //! | a watchdog extends without comparing the owner; different values per server; a blind or unguarded release | `tests/voter/scripts` and `tests/voter/model.rs`, operation by operation |
 //! | a replica that lost the last writes | `failover::…` |
 //! | the same server twice; other voters; another ttl | `misconfiguration::…` |

@@ -395,7 +395,7 @@ fn resign_fails_if_candidate_stops_responding_during_drain() {
 }
 
 #[test]
-fn only_resign_for_0_resumes_campaign_early() {
+fn only_zero_duration_resign_ends_earlier_resignation_early() {
     let voters = Voters::warmed_up(3, TTL);
     let [first, second] =
         leader_and_standby(|name| Launch::exec(name, voters.urls(), TTL, &[], &["sleep", "600"]));
@@ -415,7 +415,7 @@ fn only_resign_for_0_resumes_campaign_early() {
 }
 
 #[test]
-fn resign_for_0_keeps_failure_backoff() {
+fn zero_duration_resign_does_not_cancel_failure_backoff() {
     let voters = Voters::warmed_up(3, TTL);
     let failing =
         ["--health-cmd=false", "--health-interval=100ms", "--health-start-period=0", "--health-backoff=10m"];
@@ -428,7 +428,7 @@ fn resign_for_0_keeps_failure_backoff() {
 }
 
 #[test]
-fn resign_for_0_resumes_whole_set_only_without_name() {
+fn zero_duration_resign_resumes_all_elections_only_without_election_name() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("one", voters.urls(), TTL).election("shard-{0..1}").start();
     let leads_all = || (0..2).all(|shard| agent.code(&format!("/leaderz?election=shard-{shard}")) == 200);

@@ -342,7 +342,7 @@ fn with_file(voters: &Voters, text: &str) -> (Agent, tempfile::NamedTempFile) {
 }
 
 #[test]
-fn commented_election_file_clears_set_but_empty_file_does_not() {
+fn comment_only_file_removes_all_elections_but_empty_file_is_ignored() {
     let voters = Voters::warmed_up(3, TTL);
     let (agent, file) = with_file(&voters, "# no tenant yet\n");
     let status = || quorate("status", &voters, &["--election-file", file.path().to_str().unwrap()]);

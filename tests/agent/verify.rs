@@ -56,7 +56,7 @@ fn command(words: &[&str], voters: &Voters) -> std::process::Command {
 }
 
 #[test]
-fn verify_promises_time_only_on_success() {
+fn verify_endpoint_promises_to_keep_lease_only_on_success() {
     let voters = Voters::warmed_up(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
     let term = leader.term().unwrap();

@@ -80,7 +80,7 @@ fn rules_pass_restart_and_pod_replacement_cases() {
 }
 
 #[test]
-fn epoch_reset_severity_follows_terms_unless_configured() {
+fn epoch_reset_alert_severity_depends_on_terms_unless_configured() {
     let cases = include_str!("alerts-resets.yaml");
     assert_cases(cases, &rule_spec_for_cases(cases, &[]));
     for key in ["alerts.EpochReset.severity", "alerts.EpochReset.labels.severity", "alertLabels.severity"] {

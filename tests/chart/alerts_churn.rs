@@ -54,7 +54,7 @@ fn churn_alert_lasts_whole_window_after_exporting_pod_exits() {
 }
 
 #[test]
-fn churn_excludes_duplicates_ignored_changes_and_estimate() {
+fn churn_count_excludes_duplicate_reports_ignored_changes_and_term_estimate() {
     let input = [
         churn(POD, 3),
         churn(r#"election="l",pod="b""#, 3),
@@ -97,7 +97,7 @@ fn churn_alert_labels_identify_shard() {
 
 /// Such terms occur in a rollout, and in a passive cluster.
 #[test]
-fn uncounted_new_terms_in_set_are_not_churn() {
+fn term_increases_alone_are_not_churn_in_election_set() {
     let marker = ranked_timestamps("churn", r#"job="quorate",election="app""#, 1, "0x16");
     let terms = vec![series("term", r#"job="quorate",election="x""#, "1+1x16")];
     assert_case(&hosts::rules(), &[marker, terms], &[fires(16, &[]), records(16, "lease_churn", 0)]);

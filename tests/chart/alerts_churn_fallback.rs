@@ -95,7 +95,7 @@ fn unscraped_crash_loop_is_churn() {
 }
 
 #[test]
-fn churn_threshold_may_exceed_ten_exported_changes() {
+fn churn_alert_works_with_threshold_above_ten() {
     assert_all(
         &["--set=prometheusRule.alerts.LeaseChurn.threshold=12"],
         &[

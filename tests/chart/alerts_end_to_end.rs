@@ -217,7 +217,7 @@ fn quorum_loss_pages_once_and_recovery_warns() {
 }
 
 #[test]
-fn only_critical_quorum_alert_inhibits_own_elections() {
+fn only_critical_quorum_alert_inhibits_alerts_of_same_elections() {
     let monitoring = Monitoring::start(&json!({"groups": []}));
     let url = format!("http://{}/api/v2/alerts", monitoring.alertmanager);
     let cases = [

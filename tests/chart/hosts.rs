@@ -134,7 +134,7 @@ fn monitoring_guide_shows_leader_churn_alert_and_dashboard() {
 }
 
 #[test]
-fn guide_keeps_needed_series_within_132_per_pod() {
+fn scrape_config_from_guide_keeps_at_most_132_series_per_pod() {
     let voters = Voters::warmed_up(3, TTL);
     let hosts = [
         Launch::new("host-1", voters.urls(), TTL).start(),

@@ -91,7 +91,7 @@ fn endpoint_slice_is_removed_when_publisher_or_election_changes() {
 }
 
 #[test]
-fn only_mirror_leases_are_removed() {
+fn cleanup_hook_removes_only_lease_objects_marked_as_mirrors() {
     let mirror = json!({"quorate.dev/mirror": "true"});
     let own = lease("space-release", &mirror, "space-release");
     assert_eq!(removal_hooks(&MIRROR, &own), [[""; 3]; 0]);

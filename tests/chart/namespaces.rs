@@ -187,7 +187,7 @@ fn monitors_and_alerts_cover_listed_namespaces() {
 }
 
 #[test]
-fn traffic_accounts_get_namespaced_pod_label_permissions() {
+fn traffic_service_accounts_may_label_pods_in_own_namespace() {
     let accounts = "--set=traffic.serviceAccounts={shop/web,shop/default,space/web}";
     let all = render_with_bundled_voters("helm-4", &[NAMESPACES_ARG, accounts]);
     let least = objects(&fs::read_to_string(repo_root().join("deploy/rbac/label.yaml")).unwrap());

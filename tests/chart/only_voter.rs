@@ -108,7 +108,7 @@ fn voter_uses_same_password_as_candidates() {
 }
 
 #[test]
-fn only_previous_password_is_optional() {
+fn secret_volume_marks_only_previous_password_as_optional() {
     let all = render_east("auth.previousPasswordKey=old");
     let volumes = pod(&all)["volumes"].as_array().unwrap();
     let volume = volumes.iter().find(|volume| volume["name"] == "secrets").unwrap();

@@ -19,7 +19,7 @@ fn secret_of_voters(all: &[Value]) -> &str {
 }
 
 #[test]
-fn error_advice_preserves_secret_mounted_by_workloads() {
+fn render_error_advises_keeping_secret_that_workloads_mount() {
     let name = "--set=fullnameOverride=own";
     let workload = injected::template(&injected(&render_with_bundled_voters("helm-4", &[name]), &[]));
     for cause in ["--set=bundledVoters.enabled=auto", "--set=bundledVoters.enabled=true,renderedOnly=true"] {
@@ -36,7 +36,7 @@ fn error_advice_preserves_secret_mounted_by_workloads() {
 }
 
 #[test]
-fn advice_requires_previous_password_only_for_older_images() {
+fn render_error_asks_for_previous_password_only_with_older_images() {
     for (tag, needs_both) in [("0.4.0", true), ("0.5.0", false)] {
         let advice = template("helm-4", &chart(), &[format!("--set=image.tag={tag}")]).unwrap_err();
         assert_eq!(advice.contains("previousPassword"), needs_both, "{advice}");

@@ -73,7 +73,7 @@ fn standby_alert_covers_only_healthy_standbys_and_workloads() {
 }
 
 #[test]
-fn standby_alert_inhibits_readiness_alerts_and_is_discarded() {
+fn standby_alert_inhibits_readiness_alerts_and_notifies_nobody() {
     let monitoring = Monitoring::start(&json!({"groups": []}));
     let url = format!("http://{}/api/v2/alerts", monitoring.alertmanager);
     let mut alerts = Vec::new();

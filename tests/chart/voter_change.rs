@@ -283,7 +283,7 @@ fn library_chart_accepts_former_voters() {
 
 /// The cluster's tests show what the hook refuses.
 #[test]
-fn rollback_hook_is_rendered_only_on_cluster() {
+fn rollback_hook_is_omitted_when_rendering_offline() {
     const ON_A_CLUSTER: &str = "--api-versions=v1/ConfigMap";
     let hooks = |text: &str| {
         let is_hook = |one: &Value| one["metadata"]["annotations"]["helm.sh/hook"] == "pre-rollback";

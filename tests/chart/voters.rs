@@ -366,7 +366,7 @@ fn start_subscriber(voter: &BundledVoter) -> ChildGuard {
 }
 
 #[test]
-fn unreached_voter_is_unready_while_peers_are_in_use() {
+fn new_voter_is_unready_while_candidates_use_only_other_voters() {
     let [used, hanging] = [(); 2].map(|()| BundledVoter::start(Version::Redis70));
     let pid = nix::unistd::Pid::from_raw(hanging.server.id().try_into().unwrap());
     nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGSTOP).unwrap();
@@ -420,7 +420,7 @@ fn start_joined_voters() -> [BundledVoter; 3] {
 
 /// Starting processes is most of the CPU time of a probe, which runs every 2 s.
 #[test]
-fn member_probe_runs_one_client_and_one_checksum() {
+fn probe_of_joined_voter_spawns_only_redis_cli_and_checksum() {
     for voter in start_joined_voters() {
         let client = format!("{}-cli", voter.program);
         // The probe finds no other program.

@@ -69,7 +69,7 @@ fn probes_and_hooks_become_exec_options() {
 }
 
 #[test]
-fn trial_probes_other_containers_or_notes_warn() {
+fn rollout_trial_probes_other_containers_or_helm_notes_warn() {
     let tcp = |port: Value| json!({"tcpSocket": {"port": port}});
     let release = WorkRelease::new(&json!({
         "initContainers": [

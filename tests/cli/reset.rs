@@ -167,7 +167,7 @@ fn reset_allows_new_voter_list_and_terms_still_grow() {
 }
 
 #[test]
-fn reset_requires_gone_flag_for_unreadable_stored_quorum() {
+fn reset_requires_gone_flag_when_majority_of_old_voters_is_missing() {
     let voters = Voters::warmed_up(3, TTL);
     let others = [Version::Redis70.start(), Version::Redis70.start()];
     let urls = [("a", voters.servers[0].url()), ("d", others[0].url()), ("e", others[1].url())];
@@ -213,7 +213,7 @@ fn leader_of_other_election_blocks_reset() {
 }
 
 #[test]
-fn reset_lifts_halt_and_terms_still_grow() {
+fn reset_resumes_election_halted_by_data_loss_with_higher_term() {
     let mut voters = voters_with_restricted_user(3);
     voters.warm_up(TTL);
     let start = |identity, voters: &Voters| {

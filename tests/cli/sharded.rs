@@ -146,7 +146,7 @@ fn lease_survives_database_sharding() {
 }
 
 #[test]
-fn hashing_policy_without_tags_is_diagnosed() {
+fn sharded_database_ignoring_hash_tags_is_reported() {
     let service = ShardedVoter::new(Hashing::WholeKey, "data");
     for command in ["check", "status"] {
         let (code, printed) = service.output("a", &[command]);

@@ -338,7 +338,7 @@ async fn trailing_newline_in_password_variable_is_trimmed() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn partly_recovered_voter_is_reported_as_not_back() {
+async fn status_and_wait_do_not_count_partly_recovered_voter_as_recovered() {
     let fixture = ThreeVoters::with_leader().await;
     let run = |line: &[&str]| {
         let mut command = quorate(line, VOTERS.iter().zip(&fixture.urls));

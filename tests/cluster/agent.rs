@@ -27,7 +27,7 @@ fn injected_agents_grant_lease_to_one_pod() {
     fixture.namespace.kubectl_stdout(&["delete", "pod", &first.pod, "--timeout=3m"]);
     assert_eq!(in_sink(&["redis-cli", "get", &format!("outlived-{}", first.pod)]).trim(), "yes");
     eventually("another pod holds the name", TEST_TIMEOUT, || {
-        fixture.last().is_some_and(|act| act.pod != first.pod && act.term > first.term)
+        fixture.last().is_some_and(|record| record.pod != first.pod && record.term > first.term)
     });
     assert_eq!(fixture.stale_records(), []);
 }

@@ -46,7 +46,7 @@ fn make_singleton(terminal: &Terminal, namespace: &TestNamespace) {
 fn install_guide_creates_singleton_with_churn_alert() {
     let namespace = TestNamespace::new("singleton");
     let terminal = Terminal::new(&namespace);
-    let acts = WorkLog::start(&namespace);
+    let work_log = WorkLog::start(&namespace);
     prometheus::install_crds(&namespace);
     terminal.run(&format!(
         "kubectl label namespace {} pod-security.kubernetes.io/enforce=restricted",
@@ -54,16 +54,16 @@ fn install_guide_creates_singleton_with_churn_alert() {
     ));
     // Not by `apply`, which then does not know the fields that it must remove.
     terminal.run("kubectl create -f tests/cluster/billing.yaml");
-    acts.await_three_workers_without_term();
+    work_log.await_three_workers_without_term();
     let template = || namespace.get(&["deployment/billing"])["spec"]["template"].clone();
     let original = template();
     let strategy = || namespace.get(&["deployment/billing"])["spec"]["strategy"].clone();
     let original_strategy = strategy();
 
     make_singleton(&terminal, &namespace);
-    acts.assert_old_pods_have_stopped_first();
+    work_log.assert_old_pods_have_stopped_first();
     assert_eq!(strategy(), original_strategy);
-    acts.clear();
+    work_log.clear();
     terminal.run_block("prometheusRule.enabled=true");
     let prometheus = Prometheus::start(&namespace, "leader-quorate", "leader-quorate-injected");
     let until_scraped = || {
@@ -94,25 +94,25 @@ fn install_guide_creates_singleton_with_churn_alert() {
     let has_churn =
         |name: &str| prometheus.firing(CHURN).contains(&format!("{}/deployment/{name}", namespace.name));
 
-    acts.kill("worker");
+    work_log.kill("worker");
     let mut kills = 0;
     while !has_churn("billing") {
         kills += 1;
         assert!(kills <= 15, "no alert: {:?}", prometheus.query("quorate:lease_churn"));
-        acts.kill("parent");
+        work_log.kill("parent");
     }
     let alert = prometheus.alert_description(CHURN, &format!("{}/deployment/billing", namespace.name));
     DocumentedOutput::on("../README.md", "churn").assert_matches(&alert.replace(&namespace.name, "default"));
     eventually("the alert fires for the crash loop", 2 * TEST_TIMEOUT, || has_churn("crashing"));
 
-    let leaders = acts.assert_one_at_a_time();
+    let leaders = work_log.assert_one_at_a_time();
     println!("measured: {leaders} leaders; the alert fired after {kills} of them were killed");
 
     let without_a_number =
         terminal.run("kubectl get deployment billing -o json | quorate inject --remove 2>/dev/null");
     assert_eq!(without_a_number.parse::<Value>().unwrap()["spec"]["replicas"], 1);
     terminal.run_block("inject --remove");
-    acts.assert_one_pod_has_taken_over_without_a_term();
+    work_log.assert_one_pod_has_taken_over_without_a_term();
     let mut restored = template();
     let annotations = restored["metadata"].as_object_mut().unwrap().remove("annotations").unwrap();
     assert_eq!(

@@ -75,7 +75,7 @@ fn webhook_guide_creates_singletons_in_two_namespaces() {
     let _cluster_objects = ClusterObjectsGuard;
     let terminal = Terminal::new(&billing).at_page("kubernetes/webhook.md");
     let registry = PrivateRegistry::start(&local_cluster);
-    let acts = WorkLog::start(&billing);
+    let work_log = WorkLog::start(&billing);
     terminal.run("kubectl label namespace quorate billing pod-security.kubernetes.io/enforce=restricted");
     terminal.run("kubectl create -f tests/cluster/billing.yaml");
     deploy_shop(&terminal, &shop, &registry);
@@ -84,8 +84,8 @@ fn webhook_guide_creates_singletons_in_two_namespaces() {
     terminal.compare(&DocumentedOutput::on("kubernetes/webhook.md", "installed"), &release);
     terminal.run_block("patch deployment billing");
     terminal.compare(&DocumentedOutput::on("kubernetes/webhook.md", "status"), &billing);
-    acts.assert_old_pods_have_stopped_first();
-    acts.clear();
+    work_log.assert_old_pods_have_stopped_first();
+    work_log.clear();
 
     shop_is_refused_until_its_registry_can_be_read(&terminal, &shop, &registry);
     Terminal::new(&billing)
@@ -98,8 +98,8 @@ fn webhook_guide_creates_singletons_in_two_namespaces() {
     assert_ne!(await_requests_at_leader(&billing, &shop), leader);
 
     assert_migration_to_webhook_keeps_one_leader(&billing);
-    assert_broken_release_stalls(&terminal, &billing, &acts);
-    acts.assert_one_at_a_time();
+    assert_broken_release_stalls(&terminal, &billing, &work_log);
+    work_log.assert_one_at_a_time();
     page_and_notes_list_all_elections(&terminal);
     terminal.compare(&DocumentedOutput::on("kubernetes/webhook.md", "all"), &billing);
 
@@ -116,7 +116,7 @@ fn webhook_guide_creates_singletons_in_two_namespaces() {
     terminal.run_block("helm uninstall");
     only_unlabelled_pods_start(&terminal, &shop, "no injector has given it a candidate", 4);
     terminal.run_block(r#""quorate.dev/inject": null"#);
-    acts.assert_one_pod_has_taken_over_without_a_term();
+    work_log.assert_one_pod_has_taken_over_without_a_term();
     terminal.run_block("delete validatingadmissionpolicybinding");
 }
 
@@ -173,20 +173,20 @@ fn assert_migration_to_webhook_keeps_one_leader(billing: &TestNamespace) {
         "sed 's/billing/reports/; s/rpush acts/rpush reports/; s/replicas: 3/replicas: 2/' tests/cluster/billing.yaml \
          | quorate inject --release leader | kubectl apply -f - && kubectl rollout status deployment/reports",
     );
-    let acts = WorkLog { namespace: billing, list: "reports" };
-    let (term, _) = acts.await_term_after(0);
+    let work_log = WorkLog { namespace: billing, list: "reports" };
+    let (term, _) = work_log.await_term_after(0);
     terminal.run_block("inject --remove");
     terminal.run("kubectl rollout status deployment/reports");
     await_old_pods_deleted(billing, "app=reports");
-    let (_, leader) = acts.await_term_after(term);
+    let (_, leader) = work_log.await_term_after(term);
     assert_eq!(billing.get(&["pod", &leader])["metadata"]["labels"]["quorate.dev/inject"], "enabled");
     assert!(!billing.get(&["deployment/reports"])["spec"].to_string().contains("/opt/quorate"));
-    acts.assert_one_at_a_time();
+    work_log.assert_one_at_a_time();
 }
 
-fn assert_broken_release_stalls(terminal: &Terminal, billing: &TestNamespace, acts: &WorkLog) {
+fn assert_broken_release_stalls(terminal: &Terminal, billing: &TestNamespace, work_log: &WorkLog) {
     let good: Vec<String> = billing.pods("app=billing").iter().map(name).collect();
-    let (term, _) = acts.await_term_after(0);
+    let (term, _) = work_log.await_term_after(0);
     let broken = r#"--patch=[{"op": "replace", "path": "/spec/template/spec/containers/0/args", "value": ["exit 3"]}]"#;
     billing.kubectl_stdout(&["patch", "deployment/billing", "--type=json", broken]);
     eventually("the new pod has failed its trial", TEST_TIMEOUT, || {
@@ -195,7 +195,7 @@ fn assert_broken_release_stalls(terminal: &Terminal, billing: &TestNamespace, ac
             .iter()
             .any(|pod| pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 3)
     });
-    assert!(good.contains(&acts.await_term_after(term).1));
+    assert!(good.contains(&work_log.await_term_after(term).1));
     assert!(
         !terminal
             .command("kubectl rollout status deployment/billing --timeout=10s")

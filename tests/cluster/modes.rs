@@ -23,7 +23,7 @@ fn rollout_stops_old_work_before_starting_new() {
     println!("measured: rollout of the chart's mode exec: {:.1?}", since(asked));
     let now = || fixture.namespace.pods(CANDIDATES).iter().map(name).collect::<Vec<_>>();
     eventually("one of the new ones acts", TEST_TIMEOUT, || {
-        fixture.last().is_some_and(|act| act.pod != former.pod && now().contains(&act.pod))
+        fixture.last().is_some_and(|record| record.pod != former.pod && now().contains(&record.pod))
     });
     assert_eq!(fixture.stale_records(), []);
 }
@@ -95,7 +95,7 @@ fn crashing_upgrade_fails_and_old_pod_keeps_working() {
         let reported = release.upgrade_error(&[&crashes, "--wait", "--timeout=20s"]);
         assert!(reported.contains("deadline exceeded"), "{reported}");
         eventually("the trial has failed, and the old pod works again", TEST_TIMEOUT, || {
-            fixture.last().is_some_and(|act| act.term > before.term)
+            fixture.last().is_some_and(|record| record.term > before.term)
                 && pods().iter().any(|pod| {
                     pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 3
                 })

@@ -15,31 +15,31 @@ const VOTERS: &str = "app.kubernetes.io/component=voter";
 const AWAIT_ROLLOUT: &str = "kubectl rollout status statefulset/leader-quorate-voter --timeout=12m";
 
 fn start_work<'a>(terminal: &Terminal, namespace: &'a TestNamespace) -> WorkLog<'a> {
-    let acts = WorkLog::start(namespace);
+    let work_log = WorkLog::start(namespace);
     terminal
         .run("quorate inject --release leader --replicas 1 tests/cluster/billing.yaml | kubectl apply -f -");
-    acts.await_term_after(0);
+    work_log.await_term_after(0);
     terminal.run(AWAIT_ROLLOUT);
-    acts
+    work_log
 }
 
 /// Changes the password by a command, and replaces the leader at once. No voter may restart.
-fn change_password(terminal: &Terminal, acts: &WorkLog<'_>, command: &str) {
-    let password = || acts.namespace.get(&["secret/leader-quorate-voters"])["data"]["password"].clone();
+fn change_password(terminal: &Terminal, work_log: &WorkLog<'_>, command: &str) {
+    let password = || work_log.namespace.get(&["secret/leader-quorate-voters"])["data"]["password"].clone();
     let containers = || {
         terminal.run(&format!("kubectl get pods --selector {VOTERS} --output 'jsonpath={{..containerID}}'"))
     };
     let former_password = password();
     let former_containers = containers();
-    let (term, pod) = acts.await_term_after(0);
+    let (term, pod) = work_log.await_term_after(0);
     terminal.run(command);
     assert!(password() != former_password, "the password has not changed");
     let begun = boot_time();
-    acts.namespace.kubectl_stdout(&["delete", "pod", &pod]);
-    acts.await_term_after(term);
+    work_log.namespace.kubectl_stdout(&["delete", "pod", &pod]);
+    work_log.await_term_after(term);
     println!("measured: a pod with the new password works after {:.0?}", since(begun));
     eventually("all voters have the new password", TEST_TIMEOUT, || {
-        let logs = acts.namespace.kubectl_stdout(&["logs", "--selector", VOTERS]);
+        let logs = work_log.namespace.kubectl_stdout(&["logs", "--selector", VOTERS]);
         logs.matches("quorate: loaded the passwords").count() == 3
     });
     terminal.run(AWAIT_ROLLOUT);
@@ -66,13 +66,13 @@ fn sync_from(version: &str) {
         )
     };
     terminal.run(&sync(released.path().to_str().unwrap()));
-    let acts = start_work(&terminal, &namespace);
+    let work_log = start_work(&terminal, &namespace);
     let begun = boot_time();
     terminal.run(&sync("."));
     terminal.run(AWAIT_ROLLOUT);
     println!("measured: the sync from the released chart takes {:.0?}", since(begun));
-    acts.assert_first_term_continues();
-    change_password(&terminal, &acts, &sync("."));
+    work_log.assert_first_term_continues();
+    change_password(&terminal, &work_log, &sync("."));
 }
 
 #[test]
@@ -90,16 +90,16 @@ fn rotate_after_upgrade_from(version: &str) {
     let namespace = TestNamespace::new("rotated");
     let terminal = Terminal::new(&namespace);
     terminal.run(&format!("helm install leader {}/charts/quorate {VALUES}", released.path().display()));
-    let acts = start_work(&terminal, &namespace);
+    let work_log = start_work(&terminal, &namespace);
     let upgrade = "helm upgrade leader charts/quorate --reuse-values --set bundledVoters.passwordRotation";
     let begun = boot_time();
     terminal.run(&format!("{upgrade}=1,bundledVoters.resources.limits.memory=192Mi && {AWAIT_ROLLOUT}"));
     println!("measured: the upgrade with a rotation takes {:.0?}", since(begun));
-    acts.assert_first_term_continues();
+    work_log.assert_first_term_continues();
     let info = "REDISCLI_AUTH=$(cat $SECRETS/password) valkey-cli --user probe info memory";
     let memory = namespace.kubectl_stdout(&["exec", "leader-quorate-voter-0", "--", "sh", "-c", info]);
     assert!(memory.contains("maxmemory_human:128.00M"), "{memory}");
-    change_password(&terminal, &acts, &format!("{upgrade}=2"));
+    change_password(&terminal, &work_log, &format!("{upgrade}=2"));
 }
 
 #[test]
@@ -108,8 +108,8 @@ fn reinstall_is_refused_until_old_voters_are_gone() {
     let namespace = TestNamespace::new("reinstalled");
     let terminal = Terminal::new(&namespace);
     terminal.run(&format!("helm install leader {}/charts/quorate {VALUES}", released.path().display()));
-    let acts = start_work(&terminal, &namespace);
-    let (term, _) = acts.await_term_after(0);
+    let work_log = start_work(&terminal, &namespace);
+    let (term, _) = work_log.await_term_after(0);
     terminal.run("helm uninstall leader --wait");
     let install = format!("helm install leader charts/quorate {VALUES}");
     let refusal = outcome(terminal.command(&install).output().unwrap()).unwrap_err();
@@ -123,7 +123,7 @@ fn reinstall_is_refused_until_old_voters_are_gone() {
     let begun = boot_time();
     let notes = terminal.run(&format!("{install},bundledVoters.enabled=true"));
     assert!(notes.contains("An uninstall stops all singletons") && notes.contains(wait), "{notes}");
-    acts.await_term_after(term);
+    work_log.await_term_after(term);
     println!("measured: the work runs {:.0?} after the installation", since(begun));
-    acts.assert_one_at_a_time();
+    work_log.assert_one_at_a_time();
 }

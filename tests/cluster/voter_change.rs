@@ -42,7 +42,7 @@ fn growing_shrinking_and_replacing_voters_hands_over_cleanly() {
         eventually("a pod that stays leads and works", TEST_TIMEOUT, || {
             let leader = watch.leader().unwrap();
             Release::of(namespace, helm).candidates().iter().any(|pod| name(pod) == leader)
-                && fixture.last().is_some_and(|act| act.pod == leader)
+                && fixture.last().is_some_and(|record| record.pod == leader)
         });
         let watched = watch.end();
         println!("measured: without a leader, {}: {:.0?} at most", values[0], watched.max_leaderless_gap());

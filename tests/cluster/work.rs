@@ -71,7 +71,7 @@ impl WorkerFixture {
     /// Waits for a record with a later term than `former`, and returns how long that took.
     fn await_successor(&self, former: &WorkRecord, injected: Duration) -> Duration {
         eventually("the next one acts", TEST_TIMEOUT, || {
-            self.last().is_some_and(|act| act.term > former.term)
+            self.last().is_some_and(|record| record.term > former.term)
         });
         since(injected)
     }
@@ -79,12 +79,13 @@ impl WorkerFixture {
     /// The records of an older term that arrived after the first record of a newer one.
     pub fn stale_records(&self) -> Vec<WorkRecord> {
         let mut newest = 0;
-        let acts = self.records().into_iter();
-        acts.filter(|act| {
-            newest = newest.max(act.term);
-            act.term < newest
-        })
-        .collect()
+        let records = self.records().into_iter();
+        records
+            .filter(|record| {
+                newest = newest.max(record.term);
+                record.term < newest
+            })
+            .collect()
     }
 }
 
@@ -287,8 +288,8 @@ fn native_sidecar_releases_lease_after_worker_stops() {
     let asked = boot_time();
     fixture.namespace.kubectl_stdout(&["delete", "pod", &former.pod, "--wait=false"]);
     let took = fixture.await_successor(&former, asked);
-    let acts = fixture.records();
-    let last_of_former = acts.iter().rev().find(|act| act.term == former.term).unwrap();
+    let records = fixture.records();
+    let last_of_former = records.iter().rev().find(|record| record.term == former.term).unwrap();
     assert_eq!(last_of_former.what, "stopped", "it drained, and its candidate still led");
     assert_eq!(fixture.stale_records(), []);
     println!(

@@ -31,8 +31,8 @@ impl WorkLog<'_> {
             "0",
             "-1",
         ]);
-        let acts = listed.lines().filter_map(|line| line.split_once(' '));
-        acts.map(|(term, pod)| (term.parse().unwrap(), pod.to_owned())).collect()
+        let records = listed.lines().filter_map(|line| line.split_once(' '));
+        records.map(|(term, pod)| (term.parse().unwrap(), pod.to_owned())).collect()
     }
 
     pub fn clear(&self) {

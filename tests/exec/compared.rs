@@ -144,7 +144,7 @@ table! {
 }
 
 #[test]
-fn table_covers_all_pairs() {
+fn scenario_table_covers_every_pair_of_parameter_values() {
     let distinct = |one: usize, other: usize| {
         ROWS.iter().map(|row| (row[one], row[other])).collect::<BTreeSet<_>>().len()
     };

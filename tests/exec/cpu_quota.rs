@@ -135,7 +135,7 @@ fn throttled_exec_skips_stop_grace_after_late_wakeup() {
 
 #[test]
 #[ignore = "needs root"]
-fn one_scan_renices_all_set_commands() {
+fn one_process_scan_renices_all_commands_of_election_set() {
     for is_limited_later in [false, true] {
         let Some(group) = CpuGroup::new("set") else { return };
         let fixture = ExecFixture::new(LONG_TTL);

@@ -184,7 +184,7 @@ fn worker_under_shell_is_signalled_once_and_finishes_task() {
 
 #[test]
 #[ignore = "slow"]
-fn subtask_is_signalled_when_orphaned_or_at_stop_grace() {
+fn worker_subprocess_is_signalled_when_orphaned_or_stop_grace_begins() {
     for isolation in isolation_modes() {
         for (on_term, last_call) in [("exit", 0), ("", 1)] {
             let mut fixture = ExecFixture::new(LONG_TTL);
@@ -198,7 +198,7 @@ fn subtask_is_signalled_when_orphaned_or_at_stop_grace() {
 
 #[test]
 #[ignore = "slow"]
-fn halfway_signal_reaches_worker_under_traps_but_spares_cleanup() {
+fn signal_halfway_through_drain_reaches_nested_worker_but_not_cleanup() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
         let scripts = [

@@ -126,7 +126,7 @@ fn exec_exits_on_three_crashes_then_backs_off() {
 }
 
 #[test]
-fn broken_revision_hands_back_and_good_revision_keeps_lease() {
+fn broken_revision_returns_leadership_and_good_revision_keeps_leadership() {
     let fixture = ExecFixture::new(LONG_TTL);
     let ready = file_probe(&fixture, "ready", 1);
     let pod = |revision: &str, more: &[&str]| {

@@ -150,7 +150,7 @@ fn unkillable_work_warns_early_and_exits_at_lease_end() {
 
 #[test]
 #[ignore = "slow"]
-fn job_leaving_unkillable_daemon_keeps_exit_code_and_hold() {
+fn job_leaving_unkillable_daemon_keeps_exit_code_and_minimum_hold() {
     if !is_root() {
         return;
     }

@@ -160,7 +160,7 @@ fn probe_grace_period_shortens_drain_timeout() {
 }
 
 #[test]
-fn unknown_probe_field_is_ignored_and_unknown_value_disables() {
+fn unknown_probe_field_is_ignored_and_unknown_value_disables_probe() {
     let fixture = ExecFixture::new(LONG_TTL);
     let (port, requests) = server(None);
     let readiness = json!({"httpGet": {"port": port, "path": "/up", "protocol": "HTTP1", "later": "sesame"}, "jitter": 1});

@@ -276,7 +276,7 @@ fn restarted_command_gets_new_start_period() {
 }
 
 #[test]
-fn roles_respect_on_exit_and_on_lost() {
+fn promote_demote_mode_obeys_on_exit_and_on_lost_options() {
     let fixture = ExecFixture::with_long_stop_grace();
     let job = start(&fixture, "job", &["--on-exit", "exit"], DEMOTE, "sleep 0.5; exit 7");
     assert_eq!(job.wait_for_exit().0, Some(7));

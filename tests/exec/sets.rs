@@ -149,15 +149,19 @@ fn set_commands_die_within_lease_when_elector_is_suspended() {
     eventually("all run", || names.iter().all(|name| fixture.last_heartbeat(name).is_some()));
     kill(exec.elector(), Signal::SIGSTOP).unwrap();
     let stopped = boot_time();
-    let acts = || names.map(|name| fixture.last_heartbeat(name).unwrap());
-    let mut before = acts();
+    let last_heartbeats = || names.map(|name| fixture.last_heartbeat(name).unwrap());
+    let mut before = last_heartbeats();
     eventually("none acts any more", || {
         std::thread::sleep(Duration::from_millis(100));
-        let now = acts();
+        let now = last_heartbeats();
         std::mem::replace(&mut before, now) == now
     });
     // Nothing was renewed after the stop.
-    assert!(acts().iter().all(|&last| last < stopped + TTL), "{:?} after {stopped:?}", acts());
+    assert!(
+        last_heartbeats().iter().all(|&last| last < stopped + TTL),
+        "{:?} after {stopped:?}",
+        last_heartbeats()
+    );
 }
 
 #[test]

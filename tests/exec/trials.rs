@@ -97,7 +97,7 @@ fn switchover_retries_timed_out_revision() {
 }
 
 #[test]
-fn trials_flag_allows_one_to_three() {
+fn trials_flag_sets_number_of_attempts_from_one_to_three() {
     let fixture = ExecFixture::new(LONG_TTL);
     for flag in ["--trials=0", "--trials=4", "--trials=false"] {
         assert!(pod(&fixture, "new", &[flag], SLEEP_SCRIPT).assert_refused(2).contains("from 1 to 3"));
@@ -257,7 +257,7 @@ fn proven_revision_is_persisted_over_corrupt_state_file() {
 
 #[test]
 #[ignore = "slow"]
-fn trial_counts_while_old_worker_restarts() {
+fn rollout_trial_counts_even_while_old_revision_restarts_worker() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = [SHORT_MIN_READY, "--on-exit=restart", "--readiness-probe", &file_probe(&fixture, "up", 1)];
     let line =
@@ -274,7 +274,7 @@ fn trial_counts_while_old_worker_restarts() {
 
 #[test]
 #[ignore = "slow"]
-fn set_verdict_names_health_check_and_retry_command() {
+fn failed_trial_of_election_set_reports_health_check_and_retry_command() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY, "--election=others"], SLEEP_SCRIPT));
     let options = [

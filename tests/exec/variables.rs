@@ -35,7 +35,7 @@ fn flags_override_option_and_health_variables() {
 }
 
 #[test]
-fn once_ignores_service_variables() {
+fn once_flag_ignores_limit_and_on_exit_environment_variables() {
     let fixture = ExecFixture::new(LONG_TTL);
     let job = |identity| {
         let launch = fixture.launch(identity, &["--once", "--hold-at-least=10m"], "echo >>runs");

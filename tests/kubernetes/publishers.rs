@@ -184,7 +184,7 @@ fn managed_fields_do_not_grow_with_terms() {
 }
 
 #[test]
-fn steady_leader_writes_only_mirror_once_per_ttl() {
+fn stable_leader_writes_only_mirrored_lease_object_once_per_ttl() {
     let voters = Voters::warmed_up(3, TTL);
     let namespace = TestNamespace::new("rest");
     let full = namespace.account("full");

@@ -142,7 +142,7 @@ fn events_start_with_current_state_and_end_with_election() {
 }
 
 #[test]
-fn events_implement_stream_and_keep_inherent_next() {
+fn events_implement_stream_trait_and_keep_own_next_method() {
     use futures_util::StreamExt;
 
     let servers = Servers::warmed_up(3, TTL);

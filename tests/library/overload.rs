@@ -105,7 +105,7 @@ fn try_take_burst_survives_process_stall() {
 
 #[test]
 #[ignore = "slow"]
-fn blocked_or_unpolled_waiters_hold_no_permit() {
+fn blocked_or_unpolled_lock_waiters_do_not_block_other_locks() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let voters = connect(&servers);

@@ -93,7 +93,7 @@ fn apply_assignment(led: &Mutex<Leaderships>, assignment: Assignment) {
 }
 
 #[test]
-fn set_names_keeps_leadership_of_unchanged_elections() {
+fn changing_election_names_keeps_leadership_of_unchanged_elections() {
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let mut elections = set_builder(shards(3), "one").start(&connect(&servers)).unwrap();

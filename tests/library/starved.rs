@@ -34,7 +34,7 @@ fn max_hold_fires_while_renewing_runtime_is_starved() {
 }
 
 #[test]
-fn starved_set_reports_stop_once() {
+fn election_set_on_starved_runtime_reports_lost_leadership_once() {
     let servers = Servers::warmed_up(3, TTL);
     let renewing = renewing_runtime();
     let set = Elections::builder(["orders"]).each(|each| each.ttl(TTL).voter_timeout(VOTER_TIMEOUT));

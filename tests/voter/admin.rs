@@ -49,14 +49,14 @@ impl Administer for VoterFixture {
 
 on_every_server! {
     async fn survey_lists_all_elections_without_writing(version) {
-        let mut rig = VoterFixture::joined(version).await;
-        rig.grant_and_observe(1).await;
-        rig.switch_election("billing");
-        rig.grant_and_observe(2).await;
-        rig.write_format_1_record("stock", "1 x,y");
-        rig.scope = Scope::new("quorate", "orders", ["x", "y", "z"], "y");
-        let before = rig.dump_state();
-        let survey = rig.survey().await;
+        let mut fixture = VoterFixture::joined(version).await;
+        fixture.grant_and_observe(1).await;
+        fixture.switch_election("billing");
+        fixture.grant_and_observe(2).await;
+        fixture.write_format_1_record("stock", "1 x,y");
+        fixture.scope = Scope::new("quorate", "orders", ["x", "y", "z"], "y");
+        let before = fixture.dump_state();
+        let survey = fixture.survey().await;
         let owners: Vec<_> = survey.owners.iter().map(|(owner, of)| (&*owner.format, &*owner.voters, of.len())).collect();
         assert_eq!(owners, [("1", "1 x,y", 1), ("2", "1 a,b,c", 0)]);
         let records: Vec<_> = survey.records().collect();
@@ -66,84 +66,84 @@ on_every_server! {
         assert_eq!((orders.is_released, orders.ttl, orders.who.as_str()), (false, Some(TTL), HOLDER_JSON));
         assert_eq!((orders.holder.clone(), orders.term), (Ballot(1).to_string(), Some(101)));
         assert_eq!((survey.key, survey.is_complete, survey.has_floor), (SurveyedKey::Ours, true, true));
-        assert_eq!(rig.survey().await.fingerprint(), survey.fingerprint(), "nothing happened");
-        assert_eq!(rig.dump_state(), before);
+        assert_eq!(fixture.survey().await.fingerprint(), survey.fingerprint(), "nothing happened");
+        assert_eq!(fixture.dump_state(), before);
     }
 }
 
 on_every_server! {
     async fn removal_is_refused_if_data_changed_since_survey(version) {
-        let mut rig = VoterFixture::joined(version).await;
-        rig.grant_and_observe(1).await;
-        rig.switch_election("billing");
-        rig.grant_and_observe(2).await;
-        let old = rig.write_format_1_record("stock", "1 a,b,c");
-        let survey = rig.survey().await;
-        rig.confirm(2, 102).await;
-        let before = rig.dump_state();
-        rig.switch_election("orders");
-        assert_eq!(rig.remove(&survey).await, Removal::Changed, "another election was renewed since");
-        rig.switch_election("billing");
-        assert_eq!(rig.dump_state(), before, "and can be renewed again");
-        assert!(matches!(rig.confirm(2, 102).await, VoterResponse::Confirmed { .. }));
-        let survey = rig.survey().await;
-        rig.server.restart(RestartData::Saved).unwrap();
-        let _broken = rig.voter.admin(&rig.scope, TEST_TIMEOUT).survey(None).await;
-        assert_eq!(rig.remove(&survey).await, Removal::Changed, "another life of the server");
-        let survey = rig.survey().await;
-        rig.redis(&["HSET", &old, "version", "4"]);
-        assert_eq!(rig.remove(&survey).await, Removal::Changed, "a record of format 1 was renewed since");
-        assert!(rig.exists(&old) && rig.exists(rig.scope.memory_key()));
-        let survey = rig.survey().await;
-        assert_eq!(rig.remove(&survey).await, Removal::Removed);
-        assert_eq!(rig.redis(&["DBSIZE"]), "0", "memory, records and lease keys of all elections");
-        assert!(rig.survey().await.is_clean());
-        assert_eq!(rig.remove(&survey).await, Removal::Changed, "a late duplicate finds something else");
+        let mut fixture = VoterFixture::joined(version).await;
+        fixture.grant_and_observe(1).await;
+        fixture.switch_election("billing");
+        fixture.grant_and_observe(2).await;
+        let old = fixture.write_format_1_record("stock", "1 a,b,c");
+        let survey = fixture.survey().await;
+        fixture.confirm(2, 102).await;
+        let before = fixture.dump_state();
+        fixture.switch_election("orders");
+        assert_eq!(fixture.remove(&survey).await, Removal::Changed, "another election was renewed since");
+        fixture.switch_election("billing");
+        assert_eq!(fixture.dump_state(), before, "and can be renewed again");
+        assert!(matches!(fixture.confirm(2, 102).await, VoterResponse::Confirmed { .. }));
+        let survey = fixture.survey().await;
+        fixture.server.restart(RestartData::Saved).unwrap();
+        let _broken = fixture.voter.admin(&fixture.scope, TEST_TIMEOUT).survey(None).await;
+        assert_eq!(fixture.remove(&survey).await, Removal::Changed, "another life of the server");
+        let survey = fixture.survey().await;
+        fixture.redis(&["HSET", &old, "version", "4"]);
+        assert_eq!(fixture.remove(&survey).await, Removal::Changed, "a record of format 1 was renewed since");
+        assert!(fixture.exists(&old) && fixture.exists(fixture.scope.memory_key()));
+        let survey = fixture.survey().await;
+        assert_eq!(fixture.remove(&survey).await, Removal::Removed);
+        assert_eq!(fixture.redis(&["DBSIZE"]), "0", "memory, records and lease keys of all elections");
+        assert!(fixture.survey().await.is_clean());
+        assert_eq!(fixture.remove(&survey).await, Removal::Changed, "a late duplicate finds something else");
     }
 }
 
 on_every_server! {
     async fn any_write_invalidates_survey_without_hscan_permission(version) {
         let rights = ACL_RULES.replace("+hscan ", "");
-        let mut rig = VoterFixture::with(version.options().line(format!("user quorate on >secret {rights}")));
-        rig.join(100).await;
-        rig.switch_election("billing");
-        rig.grant_and_observe(2).await;
+        let mut fixture = VoterFixture::with(version.options().line(format!("user quorate on >secret {rights}")));
+        fixture.join(100).await;
+        fixture.switch_election("billing");
+        fixture.grant_and_observe(2).await;
         let candidate = std::mem::replace(
-            &mut rig.voter,
-            Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@"))),
+            &mut fixture.voter,
+            Voter::new(settings(&fixture.server.url().replace("://", "://quorate:secret@"))),
         );
-        rig.switch_election("orders");
-        let survey = rig.survey().await;
+        fixture.switch_election("orders");
+        let survey = fixture.survey().await;
         assert!(!survey.is_complete && survey.records().next().is_none());
-        assert_eq!(rig.survey().await.fingerprint(), survey.fingerprint(), "nothing was written");
+        assert_eq!(fixture.survey().await.fingerprint(), survey.fingerprint(), "nothing was written");
         let confirm = Operation::Confirm { ballot: Ballot(2), term: 102, ttl: TTL };
         let request = VoterRequest::from(confirm);
         let billing = Scope::new("quorate", "billing", NAMES, "a");
         candidate.send_request(&billing, &request, HOLDER_JSON, TEST_TIMEOUT).await;
-        assert_ne!(rig.survey().await.fingerprint(), survey.fingerprint());
-        assert_eq!(rig.remove(&survey).await, Removal::Changed);
-        let survey = rig.survey().await;
-        assert_eq!(rig.remove(&survey).await, Removal::Removed);
-        assert!(!rig.exists(rig.scope.memory_key()));
+        assert_ne!(fixture.survey().await.fingerprint(), survey.fingerprint());
+        assert_eq!(fixture.remove(&survey).await, Removal::Changed);
+        let survey = fixture.survey().await;
+        assert_eq!(fixture.remove(&survey).await, Removal::Removed);
+        assert!(!fixture.exists(fixture.scope.memory_key()));
     }
 }
 
 on_every_server! {
     #[ignore = "takes long"]
     async fn hundred_thousand_names_are_removed_without_blocking_server(version) {
-        let rig = VoterFixture::joined(version).await;
+        let fixture = VoterFixture::joined(version).await;
         let fill = "for i = ARGV[1] + 1, ARGV[1] + 10000 do redis.call('HSET', KEYS[1], '=name-' .. i, '2 0 ' .. i .. ' 1000 quorate:1 {}') end";
         // In parts, each of which takes less than a command may, also on a busy machine.
         for before in (0..100_000).step_by(10_000) {
-            rig.redis(&["EVAL", fill, "1", rig.scope.memory_key(), &before.to_string()]);
+            fixture.redis(&["EVAL", fill, "1", fixture.scope.memory_key(), &before.to_string()]);
         }
-        rig.redis(&["CONFIG", "RESETSTAT"]);
-        let survey = rig.survey().await;
+        fixture.redis(&["CONFIG", "RESETSTAT"]);
+        let survey = fixture.survey().await;
         assert_eq!(survey.records().count(), 100_000);
-        assert_eq!(rig.remove(&survey).await, Removal::Removed);
-        assert_eq!(rig.redis(&["DBSIZE"]), "0");
-        let stats = rig.redis(&["INFO", "commandstats"]);
+        assert_eq!(fixture.remove(&survey).await, Removal::Removed);
+        assert_eq!(fixture.redis(&["DBSIZE"]), "0");
+        let stats = fixture.redis(&["INFO", "commandstats"]);
         let count = |command: &str| {
             let calls = stats.split_once(&format!("cmdstat_{command}:calls=")).map(|(_, calls)| calls);
             calls.map_or(0, |calls| calls.split(',').next().unwrap().parse::<u32>().unwrap())
@@ -155,29 +155,29 @@ on_every_server! {
 
 on_every_server! {
     async fn removal_preserves_foreign_lease_key(version) {
-        let rig = VoterFixture::joined(version).await;
-        let key = rig.scope.lease_key();
-        rig.redis(&["SET", key, "redlock", "PX", "60000"]);
-        let survey = rig.survey().await;
+        let fixture = VoterFixture::joined(version).await;
+        let key = fixture.scope.lease_key();
+        fixture.redis(&["SET", key, "redlock", "PX", "60000"]);
+        let survey = fixture.survey().await;
         assert_eq!(survey.key, SurveyedKey::Foreign);
-        assert_eq!(rig.remove(&survey).await, Removal::Removed);
-        assert_eq!((rig.exists(rig.scope.memory_key()), rig.lease().as_str()), (false, "redlock"));
-        assert!(rig.survey().await.is_clean());
-        rig.redis(&["DEL", key]);
-        rig.redis(&["RPUSH", key, "a list"]);
-        assert_eq!(rig.survey().await.key, SurveyedKey::Foreign);
+        assert_eq!(fixture.remove(&survey).await, Removal::Removed);
+        assert_eq!((fixture.exists(fixture.scope.memory_key()), fixture.lease().as_str()), (false, "redlock"));
+        assert!(fixture.survey().await.is_clean());
+        fixture.redis(&["DEL", key]);
+        fixture.redis(&["RPUSH", key, "a list"]);
+        assert_eq!(fixture.survey().await.key, SurveyedKey::Foreign);
     }
 }
 
 on_every_server! {
     async fn replica_rejects_survey_and_removal(version) {
         let primary = VoterFixture::joined(version).await;
-        let rig = VoterFixture::joined(version).await;
-        let survey = rig.survey().await;
-        rig.server.replicate(Some(&primary.server)).unwrap();
-        let error = rig.voter.admin(&rig.scope, TEST_TIMEOUT).survey(None).await.unwrap_err();
+        let fixture = VoterFixture::joined(version).await;
+        let survey = fixture.survey().await;
+        fixture.server.replicate(Some(&primary.server)).unwrap();
+        let error = fixture.voter.admin(&fixture.scope, TEST_TIMEOUT).survey(None).await.unwrap_err();
         assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
-        let error = rig.voter.admin(&rig.scope, TEST_TIMEOUT).remove(survey.fingerprint()).await.unwrap_err();
+        let error = fixture.voter.admin(&fixture.scope, TEST_TIMEOUT).remove(survey.fingerprint()).await.unwrap_err();
         assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
         assert!(primary.exists(primary.scope.memory_key()));
     }
@@ -185,30 +185,30 @@ on_every_server! {
 
 on_every_server! {
     async fn malformed_data_can_be_surveyed_and_removed(version) {
-        let rig = VoterFixture::new(version);
-        let memory = rig.scope.memory_key();
-        rig.redis(&["HSET", memory, ":highest", "many", ":voters", "\u{1b}[2J", "=orders", "?", "x", "y"]);
-        rig.redis(&["HSET", rig.scope.record_key(), "term", "many", "ttl", "-1"]);
-        let survey = rig.survey().await;
+        let fixture = VoterFixture::new(version);
+        let memory = fixture.scope.memory_key();
+        fixture.redis(&["HSET", memory, ":highest", "many", ":voters", "\u{1b}[2J", "=orders", "?", "x", "y"]);
+        fixture.redis(&["HSET", fixture.scope.record_key(), "term", "many", "ttl", "-1"]);
+        let survey = fixture.survey().await;
         let (_, record) = survey.records().next().unwrap();
         assert_eq!((record.term, record.ttl, survey.highest), (None, None, None));
-        assert_eq!(rig.remove(&survey).await, Removal::Removed);
-        assert_eq!(rig.redis(&["DBSIZE"]), "0");
+        assert_eq!(fixture.remove(&survey).await, Removal::Removed);
+        assert_eq!(fixture.redis(&["DBSIZE"]), "0");
     }
 }
 
 on_every_server! {
     async fn notification_subscribers_are_counted(version) {
-        let rig = VoterFixture::new(version);
+        let fixture = VoterFixture::new(version);
         let (sender, _notifications) = tokio::sync::mpsc::channel(1);
-        assert_eq!(rig.voter.admin(&rig.scope, TEST_TIMEOUT).listeners(["billing", "orders"]).await.unwrap().own, 0);
-        let other = Voter::new(settings(&rig.server.url()));
+        assert_eq!(fixture.voter.admin(&fixture.scope, TEST_TIMEOUT).listeners(["billing", "orders"]).await.unwrap().own, 0);
+        let other = Voter::new(settings(&fixture.server.url()));
         other.listen(&Scope::new("quorate", "orders", NAMES, "a"), sender);
         let request = VoterRequest::from(Operation::observe(None));
-        other.send_request(&rig.scope, &request, HOLDER_JSON, TEST_TIMEOUT).await;
+        other.send_request(&fixture.scope, &request, HOLDER_JSON, TEST_TIMEOUT).await;
         let mut count = 0;
         for _ in 0..200 {
-            count = rig.voter.admin(&rig.scope, TEST_TIMEOUT).listeners(["billing", "orders"]).await.unwrap().own;
+            count = fixture.voter.admin(&fixture.scope, TEST_TIMEOUT).listeners(["billing", "orders"]).await.unwrap().own;
             if count > 0 {
                 break;
             }
@@ -226,18 +226,18 @@ async fn inspect_with_permissions(version: Version, rights: &str) -> Inspection 
 
 on_every_server! {
     async fn inspection_is_read_only_and_accepts_documented_permissions(version) {
-        let mut rig = VoterFixture::with(version.options().line(format!("user quorate on >secret {ACL_RULES}")));
-        rig.join(100).await;
-        rig.grant_and_observe(1).await;
-        rig.voter = Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@")));
-        let changes = |rig: &VoterFixture| {
-            let info = rig.redis(&["INFO", "persistence"]);
+        let mut fixture = VoterFixture::with(version.options().line(format!("user quorate on >secret {ACL_RULES}")));
+        fixture.join(100).await;
+        fixture.grant_and_observe(1).await;
+        fixture.voter = Voter::new(settings(&fixture.server.url().replace("://", "://quorate:secret@")));
+        let changes = |fixture: &VoterFixture| {
+            let info = fixture.redis(&["INFO", "persistence"]);
             let line = info.lines().find(|line| line.starts_with("rdb_changes_since_last_save:"));
             line.unwrap().trim().to_owned()
         };
-        let before = (rig.dump_state(), changes(&rig));
-        let inspection = rig.voter.inspect(&rig.scope, TEST_TIMEOUT).await.unwrap();
-        assert_eq!((rig.dump_state(), changes(&rig)), before);
+        let before = (fixture.dump_state(), changes(&fixture));
+        let inspection = fixture.voter.inspect(&fixture.scope, TEST_TIMEOUT).await.unwrap();
+        assert_eq!((fixture.dump_state(), changes(&fixture)), before);
         assert_eq!(inspection.lacking, Vec::<String>::new());
         assert!(inspection.failing.is_empty() && inspection.subscription_error.is_none(), "{inspection:?}");
         assert_eq!(inspection.listeners, None, "a right that nothing else needs");

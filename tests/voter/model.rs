@@ -56,7 +56,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 
 /// A real voter and the model of it, kept in step.
 struct ServerAndModel {
-    rig: VoterFixture,
+    fixture: VoterFixture,
     wall_clock: WallClock,
     /// Two elections that share the place of their removed records, and one of other voters.
     scopes: [Scope; 2],
@@ -83,16 +83,17 @@ struct ServerAndModel {
 impl ServerAndModel {
     fn new(version: Version, trust: TrustServers) -> Self {
         let wall_clock = WallClock::new();
-        let mut rig =
+        let mut fixture =
             VoterFixture::with(quorate_testkit::server_options(wall_clock.program(&version.binary())));
-        rig.voter = Voter::new(VoterSettings { trust, ..quorate_testkit::settings(&rig.server.url()) });
-        let run = server_life(&rig);
+        fixture.voter =
+            Voter::new(VoterSettings { trust, ..quorate_testkit::settings(&fixture.server.url()) });
+        let run = server_life(&fixture);
         let neighbour = (0..100_000)
             .map(|tail| format!("n{tail}"))
             .find(|name| hash_bucket_of(name) == hash_bucket_of("orders"));
         let scope = |election: &str| Scope::new("quorate", election, quorate_testkit::NAMES, "a");
         Self {
-            rig,
+            fixture,
             wall_clock,
             scopes: [scope("orders"), scope(&neighbour.unwrap())],
             other_voters_scope: Scope::new("quorate", "orders", ["a", "x", "y"], "a"),
@@ -112,11 +113,11 @@ impl ServerAndModel {
 
     fn reset(&mut self) {
         if !self.primary {
-            self.rig.redis(&["REPLICAOF", "NO", "ONE"]);
+            self.fixture.redis(&["REPLICAOF", "NO", "ONE"]);
         }
-        self.rig.redis(&["FLUSHALL"]);
+        self.fixture.redis(&["FLUSHALL"]);
         self.model = VoterModel::new(Mutation::none()).trusting(self.trust);
-        (self.primary, self.seen, self.run) = (true, [None; 2], server_life(&self.rig));
+        (self.primary, self.seen, self.run) = (true, [None; 2], server_life(&self.fixture));
     }
 
     async fn run_step(&mut self, step: Step) {
@@ -126,15 +127,15 @@ impl ServerAndModel {
             // It neither evicts nor replicates.
             5 | 10..=12 if self.version == Version::Simulated => {}
             0..=1 if self.primary => {
-                self.rig.redis(&["FLUSHALL"]);
+                self.fixture.redis(&["FLUSHALL"]);
                 self.model.flush();
             }
             2..=3 if self.primary => {
-                self.rig.redis(&["DEL", scope.lease_key()]);
+                self.fixture.redis(&["DEL", scope.lease_key()]);
                 self.model.drop_key(scope.election());
             }
             4 if self.primary => {
-                self.rig.redis(&["UNLINK", scope.memory_key()]);
+                self.fixture.redis(&["UNLINK", scope.memory_key()]);
                 self.model.drop_memory();
             }
             5 if self.primary => self.evict_everything(),
@@ -142,18 +143,18 @@ impl ServerAndModel {
             10..=12 => {
                 let words =
                     if self.primary { ["REPLICAOF", "127.0.0.1", "1"] } else { ["REPLICAOF", "NO", "ONE"] };
-                self.rig.redis(&words);
+                self.fixture.redis(&words);
                 self.primary = !self.primary;
-                self.run = server_life(&self.rig);
+                self.run = server_life(&self.fixture);
             }
             13 if self.primary => {
                 let memory =
                     if step.choice.is_multiple_of(2) { RestartData::Saved } else { RestartData::Empty };
-                self.rig.server.restart(memory).unwrap();
+                self.fixture.server.restart(memory).unwrap();
                 if memory == RestartData::Empty {
                     self.model.flush();
                 }
-                self.run = server_life(&self.rig);
+                self.run = server_life(&self.fixture);
                 // The first request may be the one that finds the old connection dead.
                 self.send_request(&scope, Operation::Release { ballot: Ballot(99) }.into(), true).await;
             }
@@ -164,7 +165,7 @@ impl ServerAndModel {
                 self.host_ms += seconds.unsigned_abs() * 1000 / (1 + u64::from(step.ballot));
                 // A server deletes what has expired when somebody asks for it, or by and by: as the model, now.
                 for scope in &self.scopes {
-                    self.rig.redis(&["EXISTS", scope.lease_key()]);
+                    self.fixture.redis(&["EXISTS", scope.lease_key()]);
                 }
             }
             14..=16 => {
@@ -200,7 +201,7 @@ impl ServerAndModel {
         };
         let scope = self.scopes[selector].clone();
         if step.choice & 4 == 0 {
-            self.rig.redis(&["DEL", scope.lease_key()]);
+            self.fixture.redis(&["DEL", scope.lease_key()]);
             self.model.drop_key(scope.election());
         }
         let options = PollOptions { unchanged: Some(TTLS[0]), ..PollOptions::default() };
@@ -225,10 +226,10 @@ impl ServerAndModel {
     /// The server is full for a moment, and may remove what it likes.
     fn evict_everything(&mut self) {
         let set = |what, to| ["CONFIG", "SET", what, to];
-        self.rig.redis(&set("maxmemory-policy", "allkeys-random"));
-        self.rig.redis(&set("maxmemory", "1"));
-        self.rig.redis(&set("maxmemory", "0"));
-        self.rig.redis(&set("maxmemory-policy", "noeviction"));
+        self.fixture.redis(&set("maxmemory-policy", "allkeys-random"));
+        self.fixture.redis(&set("maxmemory", "1"));
+        self.fixture.redis(&set("maxmemory", "0"));
+        self.fixture.redis(&set("maxmemory-policy", "noeviction"));
         self.model.flush();
     }
 
@@ -240,15 +241,15 @@ impl ServerAndModel {
         } else {
             &["SET", key, "redlock", "NX", "PX", &ttl]
         };
-        self.rig.redis(words);
-        self.time_us = server_time_us(&self.rig);
+        self.fixture.redis(words);
+        self.time_us = server_time_us(&self.fixture);
         let server = self.server();
         self.model.set_foreign_key(scope.election(), &server, (!is_lasting).then_some(TTLS[0]));
     }
 
     /// More requests at a time than go alone: those that wait for the first go in one request, in the same order.
     async fn send_batch(&mut self, step: Step) {
-        self.time_us = server_time_us(&self.rig);
+        self.time_us = server_time_us(&self.fixture);
         let request = |number: u8| {
             let selector = usize::from(number % 2);
             let step =
@@ -260,7 +261,7 @@ impl ServerAndModel {
             )
         };
         let requests: Vec<_> = (0..12).map(request).collect();
-        let voter = &self.rig.voter;
+        let voter = &self.fixture.voter;
         let asked = requests
             .iter()
             .map(|(scope, request)| voter.send_request(scope, request, HOLDER_JSON, TEST_TIMEOUT));
@@ -275,8 +276,8 @@ impl ServerAndModel {
     async fn send_request(&mut self, scope: &Scope, request: VoterRequest, may_fail: bool) -> VoterResponse {
         let request =
             VoterRequest { list: self.list.filter(|_| *scope != self.other_voters_scope), ..request };
-        self.time_us = server_time_us(&self.rig);
-        let reply = self.rig.voter.send_request(scope, &request, HOLDER_JSON, TEST_TIMEOUT).await;
+        self.time_us = server_time_us(&self.fixture);
+        let reply = self.fixture.voter.send_request(scope, &request, HOLDER_JSON, TEST_TIMEOUT).await;
         if may_fail && reply.response == VoterResponse::Silent {
             return reply.response;
         }
@@ -449,15 +450,15 @@ fn without_times(response: VoterResponse) -> VoterResponse {
     VoterResponse::Observed(observation)
 }
 
-fn server_time_us(rig: &VoterFixture) -> u64 {
-    let time = rig.redis(&["TIME"]);
+fn server_time_us(fixture: &VoterFixture) -> u64 {
+    let time = fixture.redis(&["TIME"]);
     let (seconds, us) = time.split_once('\n').unwrap();
     seconds.parse::<u64>().unwrap() * 1_000_000 + us.parse::<u64>().unwrap()
 }
 
-fn server_life(rig: &VoterFixture) -> ServerRunId {
+fn server_life(fixture: &VoterFixture) -> ServerRunId {
     let field = |section, name: &str| {
-        let text = rig.redis(&["INFO", section]);
+        let text = fixture.redis(&["INFO", section]);
         let rest = text.split(&format!("\n{name}:")).nth(1).unwrap().to_owned();
         rest.split('\r').next().unwrap().to_owned()
     };

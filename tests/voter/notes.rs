@@ -14,16 +14,16 @@ fn note(name: &str, text: &str, left: Duration) -> Note {
 }
 
 async fn try_to_write(
-    rig: &VoterFixture,
+    fixture: &VoterFixture,
     about: NotesScope,
     note: Option<&Note>,
 ) -> Result<Vec<Vec<Note>>, VoterError> {
     let notes = note.map_or(&[][..], std::slice::from_ref);
-    rig.voter.notes(&[rig.scope.notes(about, "present")], notes, TEST_TIMEOUT).await
+    fixture.voter.notes(&[fixture.scope.notes(about, "present")], notes, TEST_TIMEOUT).await
 }
 
-async fn write(rig: &VoterFixture, about: NotesScope, note: Option<&Note>) -> Vec<(String, String)> {
-    let notes = try_to_write(rig, about, note).await.unwrap().remove(0);
+async fn write(fixture: &VoterFixture, about: NotesScope, note: Option<&Note>) -> Vec<(String, String)> {
+    let notes = try_to_write(fixture, about, note).await.unwrap().remove(0);
     notes.into_iter().map(|note| (note.name, note.text)).collect()
 }
 
@@ -33,51 +33,51 @@ fn pairs(notes: &[(&str, &str)]) -> Vec<(String, String)> {
 
 on_real_and_simulated! {
     async fn notes_are_replaced_by_name_and_expire(version) {
-        let rig = VoterFixture::new(version);
+        let fixture = VoterFixture::new(version);
         let minute = Duration::from_mins(1);
-        assert_eq!(write(&rig, NotesScope::Election, None).await, pairs(&[]));
-        write(&rig, NotesScope::Election, Some(&note("a", "one", minute))).await;
-        write(&rig, NotesScope::Election, Some(&note("b", "two \"quoted\"\n", minute))).await;
-        let both = write(&rig, NotesScope::Election, Some(&note("a", "three", minute))).await;
+        assert_eq!(write(&fixture, NotesScope::Election, None).await, pairs(&[]));
+        write(&fixture, NotesScope::Election, Some(&note("a", "one", minute))).await;
+        write(&fixture, NotesScope::Election, Some(&note("b", "two \"quoted\"\n", minute))).await;
+        let both = write(&fixture, NotesScope::Election, Some(&note("a", "three", minute))).await;
         assert_eq!(both, pairs(&[("a", "three"), ("b", "two \"quoted\"\n")]));
-        assert_eq!(write(&rig, NotesScope::Prefix, None).await, pairs(&[]), "about all elections is another place");
-        write(&rig, NotesScope::Election, Some(&note("a", "", minute))).await;
-        write(&rig, NotesScope::Election, Some(&note("b", "short", Duration::from_millis(20)))).await;
-        eventually("nothing is left", || rig.redis(&["DBSIZE"]) == "0").await;
+        assert_eq!(write(&fixture, NotesScope::Prefix, None).await, pairs(&[]), "about all elections is another place");
+        write(&fixture, NotesScope::Election, Some(&note("a", "", minute))).await;
+        write(&fixture, NotesScope::Election, Some(&note("b", "short", Duration::from_millis(20)))).await;
+        eventually("nothing is left", || fixture.redis(&["DBSIZE"]) == "0").await;
     }
 }
 
 on_real_and_simulated! {
     async fn note_count_and_size_are_limited(version) {
-        let rig = VoterFixture::new(version);
+        let fixture = VoterFixture::new(version);
         let minute = Duration::from_mins(1);
         for number in 0..MAX_NOTES + 5 {
-            write(&rig, NotesScope::Prefix, Some(&note(&number.to_string(), "x", minute))).await;
+            write(&fixture, NotesScope::Prefix, Some(&note(&number.to_string(), "x", minute))).await;
         }
-        let kept = write(&rig, NotesScope::Prefix, None).await;
+        let kept = write(&fixture, NotesScope::Prefix, None).await;
         assert_eq!((kept.len(), kept[0].0.as_str()), (MAX_NOTES, "104"), "the newest");
         let long = note("a", &"x".repeat(MAX_NOTE_BYTES + 1), minute);
-        let refused = try_to_write(&rig, NotesScope::Prefix, Some(&long)).await;
+        let refused = try_to_write(&fixture, NotesScope::Prefix, Some(&long)).await;
         assert_eq!(refused.unwrap_err().kind, VoterErrorKind::Other);
     }
 }
 
 on_real_and_simulated! {
     async fn group_holds_thousand_members_and_removes_leavers(version) {
-        let rig = VoterFixture::new(version);
+        let fixture = VoterFixture::new(version);
         let member = |number: usize, text: &str| note(&format!("{number:016x}"), text, Duration::from_hours(1));
-        let members = async |note: Option<&Note>| rig.voter.members(&rig.scope, "shards", note, TEST_TIMEOUT).await;
+        let members = async |note: Option<&Note>| fixture.voter.members(&fixture.scope, "shards", note, TEST_TIMEOUT).await;
         // Each request reads and returns all members, so most of them are put there directly: name, text and end in ms.
         let end_ms = quorate_host::clock::now().wall_us / 1000 + 3_600_000;
         let earlier: Vec<_> = (10..1000).map(|number| (member(number, "1").name, "1", end_ms)).collect();
-        rig.redis(&["SET", "quorate:memory:members:shards", &serde_json::to_string(&earlier).unwrap()]);
+        fixture.redis(&["SET", "quorate:memory:members:shards", &serde_json::to_string(&earlier).unwrap()]);
         for number in 0..10 {
             members(Some(&member(number, "1"))).await.unwrap();
         }
         assert_eq!(members(None).await.unwrap().len(), 1000);
         members(Some(&member(7, ""))).await.unwrap();
         assert_eq!(members(None).await.unwrap().len(), 999);
-        let size: usize = rig.redis(&["STRLEN", "quorate:memory:members:shards"]).parse().unwrap();
+        let size: usize = fixture.redis(&["STRLEN", "quorate:memory:members:shards"]).parse().unwrap();
         assert!(size < 50_000, "{size} bytes");
         let long = note("a", &"x".repeat(MAX_MEMBER_BYTES + 1), Duration::from_mins(1));
         assert_eq!(members(Some(&long)).await.unwrap_err().kind, VoterErrorKind::Other);
@@ -86,17 +86,17 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn one_request_writes_and_reads_several_notes(version) {
-        let rig = VoterFixture::new(version);
+        let fixture = VoterFixture::new(version);
         let minute = Duration::from_mins(1);
         let (listener, mut notifications) = tokio::sync::mpsc::channel(4);
-        let other = [rig.scope.notes(NotesScope::Prefix, "other")];
-        rig.voter.notes(&other, &[note("x", "1", minute)], TEST_TIMEOUT).await.unwrap();
-        let changes = rig.scope.for_prefix();
-        rig.voter.listen(&changes, listener).unwrap().await;
-        let hint = rig.scope.change_notification(Some("billing"), quorate_redis::Audience::Prefix);
-        let kinds = [rig.scope.notes(NotesScope::Election, "present").with_notification(Some(hint)), rig.scope.notes(NotesScope::Prefix, "other")];
+        let other = [fixture.scope.notes(NotesScope::Prefix, "other")];
+        fixture.voter.notes(&other, &[note("x", "1", minute)], TEST_TIMEOUT).await.unwrap();
+        let changes = fixture.scope.for_prefix();
+        fixture.voter.listen(&changes, listener).unwrap().await;
+        let hint = fixture.scope.change_notification(Some("billing"), quorate_redis::Audience::Prefix);
+        let kinds = [fixture.scope.notes(NotesScope::Election, "present").with_notification(Some(hint)), fixture.scope.notes(NotesScope::Prefix, "other")];
         let written = [note("a", "one", minute), note("b", "two", minute), note("a", "three", minute)];
-        let read = rig.voter.notes(&kinds, &written, TEST_TIMEOUT).await.unwrap();
+        let read = fixture.voter.notes(&kinds, &written, TEST_TIMEOUT).await.unwrap();
         let read: Vec<_> = read
             .iter()
             .map(|notes| notes.iter().map(|note| (note.name.as_str(), note.text.as_str())).collect::<Vec<_>>())
@@ -107,20 +107,20 @@ on_real_and_simulated! {
 }
 
 /// Writes these notes in their order, and returns the names that the voter keeps.
-async fn retained(rig: &VoterFixture, retention: Retention, notes: &[Note]) -> Vec<String> {
-    let key = rig.scope.notes(NotesScope::Prefix, "present").with_retention(retention);
-    let kept = rig.voter.notes(&[key], notes, TEST_TIMEOUT).await.unwrap().remove(0);
+async fn retained(fixture: &VoterFixture, retention: Retention, notes: &[Note]) -> Vec<String> {
+    let key = fixture.scope.notes(NotesScope::Prefix, "present").with_retention(retention);
+    let kept = fixture.voter.notes(&[key], notes, TEST_TIMEOUT).await.unwrap().remove(0);
     kept.into_iter().map(|note| note.name).collect()
 }
 
 on_real_and_simulated! {
     async fn ended_requests_are_stored_last_and_dropped_first(version) {
-        let rig = VoterFixture::new(version);
+        let fixture = VoterFixture::new(version);
         let hour = Duration::from_hours(1);
         let mut notes = vec![note("paused", r#"{"number":1,"wish":{}}"#, hour), note("unknown", "of a later version", hour)];
         notes.extend((0..300).map(|number| note(&number.to_string(), r#"{"number":1,"wish":null}"#, hour)));
         notes.push(note("over", r#"{"number":1,"wish":{},"outlives_ms":3600000}"#, hour));
-        let kept = retained(&rig, Retention::Requests, &notes).await;
+        let kept = retained(&fixture, Retention::Requests, &notes).await;
         assert_eq!(kept[..4], ["unknown", "paused", "over", "299"]);
         assert_eq!(kept.len(), 200);
     }
@@ -138,8 +138,8 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn older_request_does_not_replace_newer_request(version) {
-        let rig = VoterFixture::new(version);
-        let keys = [rig.scope.notes(NotesScope::Prefix, "present").with_retention(Retention::Requests)];
+        let fixture = VoterFixture::new(version);
+        let keys = [fixture.scope.notes(NotesScope::Prefix, "present").with_retention(Retention::Requests)];
         let [earlier, later] = [r#"{"number":1800000000000001}"#, r#"{"number":1800000000000002}"#];
         let [end, request] = [r#"{"number":7,"wish":null}"#, r#"{"number":7,"wish":{}}"#];
         for (stored, given, kept) in [
@@ -151,7 +151,7 @@ on_real_and_simulated! {
             (r#"{"number":1e30}"#, earlier, earlier),
         ] {
             let notes = ["", stored, given].map(|text| note("pause", text, Duration::from_hours(1)));
-            let read = rig.voter.notes(&keys, &notes, TEST_TIMEOUT).await.unwrap();
+            let read = fixture.voter.notes(&keys, &notes, TEST_TIMEOUT).await.unwrap();
             assert_eq!(read[0][0].text, kept, "{given} after {stored}");
         }
     }
@@ -159,26 +159,26 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn history_keeps_newest_hundred_and_latest_per_election(version) {
-        let rig = VoterFixture::new(version);
+        let fixture = VoterFixture::new(version);
         let entry = |term: usize, election: &str| note(&format!("{term} {election}"), "x", Duration::from_hours(1));
         let runs = |election: &str, count| (0..count).map(|term| entry(term, election)).collect::<Vec<_>>();
         let names = |notes: &[Note]| notes.iter().rev().map(|note| note.name.clone()).collect::<Vec<_>>();
         let nightly = runs("nightly backup", 12);
         let frequent = runs("frequent", 150);
-        let kept = retained(&rig, Retention::History, &[&nightly[..], &frequent].concat()).await;
+        let kept = retained(&fixture, Retention::History, &[&nightly[..], &frequent].concat()).await;
         assert_eq!(kept, names(&[&nightly[2..], &frequent[50..]].concat()));
 
         let many: Vec<_> = (0..10).flat_map(|term| (0..70).map(move |job| entry(term, &format!("job-{job}")))).collect();
-        let kept = retained(&rig, Retention::History, &many).await;
+        let kept = retained(&fixture, Retention::History, &many).await;
         assert_eq!(kept.len(), 500);
         assert_eq!(kept[..100], names(&many[600..]));
         assert_eq!(kept[494..], names(&nightly[6..]), "each election has as many, or one more");
     }
 }
 
-async fn by_election(rig: &VoterFixture, selection: Selection, notes: &[Note]) -> Vec<String> {
-    let key = rig.scope.notes(NotesScope::Prefix, "present").with_retention(Retention::ByElection);
-    let read = rig.voter.notes(&[key.with_selection(selection)], notes, TEST_TIMEOUT).await.unwrap();
+async fn by_election(fixture: &VoterFixture, selection: Selection, notes: &[Note]) -> Vec<String> {
+    let key = fixture.scope.notes(NotesScope::Prefix, "present").with_retention(Retention::ByElection);
+    let read = fixture.voter.notes(&[key.with_selection(selection)], notes, TEST_TIMEOUT).await.unwrap();
     read.concat().into_iter().map(|note| note.name).collect()
 }
 
@@ -192,26 +192,26 @@ fn select_election(election: &str, latest: usize) -> Selection {
 
 on_real_and_simulated! {
     async fn history_read_returns_latest_terms_of_selected_elections(version) {
-        let rig = VoterFixture::new(version);
+        let fixture = VoterFixture::new(version);
         let notes = [tenures("a b", [9, 100, 10]), tenures("7", 0..120)].concat();
-        assert_eq!(by_election(&rig, select_election("a b", 2), &notes).await, ["100 a b", "10 a b"]);
-        assert_eq!(by_election(&rig, select_election("7", 500), &[]).await.last().unwrap(), "20 7");
-        assert!(rig.redis(&["PTTL", "quorate:memory:notes:present"]).parse::<i64>().unwrap() > 0);
+        assert_eq!(by_election(&fixture, select_election("a b", 2), &notes).await, ["100 a b", "10 a b"]);
+        assert_eq!(by_election(&fixture, select_election("7", 500), &[]).await.last().unwrap(), "20 7");
+        assert!(fixture.redis(&["PTTL", "quorate:memory:notes:present"]).parse::<i64>().unwrap() > 0);
 
-        let list = rig.scope.notes(NotesScope::Prefix, "list").with_retention(Retention::History);
-        let read = rig.voter.notes(&[list.with_selection(select_election("a b", 10))], &notes, TEST_TIMEOUT).await.unwrap();
+        let list = fixture.scope.notes(NotesScope::Prefix, "list").with_retention(Retention::History);
+        let read = fixture.voter.notes(&[list.with_selection(select_election("a b", 10))], &notes, TEST_TIMEOUT).await.unwrap();
         assert_eq!(read[0].len(), 3);
     }
 }
 
 on_real_and_simulated! {
     async fn full_history_group_evicts_largest_then_oldest(version) {
-        let rig = VoterFixture::new(version);
+        let fixture = VoterFixture::new(version);
         let in_group_0 = |name: &String| name.bytes().fold(0, |hash, byte| (hash * 131 + u32::from(byte)) % 1_000_003) % 64 == 0;
         let names: Vec<_> = (0..10_000).map(|number| format!("job-{number}")).filter(in_group_0).take(30).collect();
-        let count = async |index: usize| by_election(&rig, select_election(&names[index], 100), &[]).await.len();
+        let count = async |index: usize| by_election(&fixture, select_election(&names[index], 100), &[]).await.len();
         for (index, name) in names.iter().enumerate() {
-            let group = by_election(&rig, Selection::Group(0), &tenures(name, 0..if index == 0 { 10 } else { 20 })).await;
+            let group = by_election(&fixture, Selection::Group(0), &tenures(name, 0..if index == 0 { 10 } else { 20 })).await;
             assert_eq!(group.len(), (10 + 20 * index).min(256));
             if index == 24 {
                 assert_eq!((count(0).await, count(1).await), (10, 10));

@@ -9,8 +9,8 @@ use quorate_testkit::{TEST_TIMEOUT, VoterFixture};
 
 const KEY: &str = "quorate:{orders}:queue";
 
-fn tickets<const N: usize>(rig: &VoterFixture) -> [Ticket; N] {
-    std::array::from_fn(|number| rig.voter.ticket(&rig.scope, 7, number.try_into().unwrap()))
+fn tickets<const N: usize>(fixture: &VoterFixture) -> [Ticket; N] {
+    std::array::from_fn(|number| fixture.voter.ticket(&fixture.scope, 7, number.try_into().unwrap()))
 }
 
 async fn visit(ticket: &Ticket, visit: QueueOperation) -> QueuePosition {
@@ -24,15 +24,15 @@ async fn is_called(ticket: &Ticket) -> bool {
 
 on_real_and_simulated! {
     async fn queue_wakes_only_next_waiter_and_cleans_up(version) {
-        let rig = VoterFixture::joined(version).await;
-        let [a, b, c, d] = &tickets(&rig);
+        let fixture = VoterFixture::joined(version).await;
+        let [a, b, c, d] = &tickets(&fixture);
         assert_eq!(a.visit(QueueOperation::Peek, TEST_TIMEOUT).await.unwrap(), None, "nothing to wait for");
-        assert_eq!(rig.redis(&["EXISTS", KEY]), "0");
-        rig.grant_and_observe(1).await;
+        assert_eq!(fixture.redis(&["EXISTS", KEY]), "0");
+        fixture.grant_and_observe(1).await;
         for (ticket, ahead) in [(a, 0), (b, 1), (c, 2), (d, 3), (b, 1)] {
             assert_eq!(visit(ticket, QueueOperation::Peek).await, QueuePosition { ahead, check_in: None });
         }
-        assert!(rig.redis(&["PTTL", KEY]).parse::<i64>().unwrap() > 0);
+        assert!(fixture.redis(&["PTTL", KEY]).parse::<i64>().unwrap() > 0);
         visit(b, QueueOperation::Leave).await;
         assert!(!is_called(c).await);
         visit(a, QueueOperation::Leave).await;
@@ -41,19 +41,19 @@ on_real_and_simulated! {
         visit(c, QueueOperation::Leave).await;
         assert!(is_called(d).await);
         visit(d, QueueOperation::Leave).await;
-        assert_eq!(rig.redis(&["EXISTS", KEY]), "0");
+        assert_eq!(fixture.redis(&["EXISTS", KEY]), "0");
     }
 }
 
 on_real_and_simulated! {
     async fn waiter_is_notified_on_reaching_second_place(version) {
-        let rig = VoterFixture::joined(version).await;
-        let all @ [a, _, c, ..] = &tickets::<5>(&rig);
+        let fixture = VoterFixture::joined(version).await;
+        let all @ [a, _, c, ..] = &tickets::<5>(&fixture);
         let reported = async || {
             let is_notified = |ticket| tokio::time::timeout(Duration::from_millis(20), Ticket::became_second(ticket));
             join_all(all.iter().map(is_notified)).await.iter().map(Result::is_ok).collect::<Vec<_>>()
         };
-        rig.grant_and_observe(1).await;
+        fixture.grant_and_observe(1).await;
         for ticket in all.iter().chain(all) {
             visit(ticket, QueueOperation::Wait).await;
         }
@@ -68,15 +68,15 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn first_waiter_is_skipped_only_if_lease_stays_free(version) {
-        let rig = VoterFixture::joined(version).await;
-        let [a, b, c] = &tickets(&rig);
-        rig.grant_and_observe(1).await;
+        let fixture = VoterFixture::joined(version).await;
+        let [a, b, c] = &tickets(&fixture);
+        fixture.grant_and_observe(1).await;
         for ticket in [a, b, c] {
             visit(ticket, QueueOperation::Wait).await;
         }
         tokio::time::sleep(Duration::from_millis(150)).await;
         assert_eq!(visit(c, QueueOperation::Wait).await, QueuePosition { ahead: 2, check_in: None });
-        rig.release(1).await;
+        fixture.release(1).await;
         let held_elsewhere = visit(c, QueueOperation::WaitForHolder).await;
         assert_eq!(held_elsewhere, QueuePosition { ahead: 2, check_in: None });
         let place = visit(c, QueueOperation::Wait).await;
@@ -88,18 +88,18 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn queue_discards_dead_tickets_and_malformed_data(version) {
-        let rig = VoterFixture::joined(version).await;
-        let [a, b] = &tickets(&rig);
+        let fixture = VoterFixture::joined(version).await;
+        let [a, b] = &tickets(&fixture);
         let ended: String = (100..2100).flat_map(|process| [format!(" {process:016x}"), "00000000".into()]).collect();
-        rig.grant_and_observe(1).await;
-        rig.redis(&["SET", KEY, &format!("0{ended}")]);
+        fixture.grant_and_observe(1).await;
+        fixture.redis(&["SET", KEY, &format!("0{ended}")]);
         assert_eq!(visit(a, QueueOperation::Wait).await.ahead, 2000);
-        assert_eq!(rig.redis(&["STRLEN", KEY]), (1 + ended.len()).to_string(), "a full queue does not grow");
-        rig.release(1).await;
+        assert_eq!(fixture.redis(&["STRLEN", KEY]), (1 + ended.len()).to_string(), "a full queue does not grow");
+        fixture.release(1).await;
         assert_eq!(visit(a, QueueOperation::Wait).await.ahead, 0);
 
         for text in ["", "text", "5 too short"] {
-            rig.redis(&["SET", KEY, text]);
+            fixture.redis(&["SET", KEY, text]);
             assert_eq!(visit(b, QueueOperation::Wait).await.ahead, 0);
         }
     }

@@ -67,7 +67,7 @@ fn failing_in(program: &Path, bug: Bug, tests: &BTreeSet<String>) -> BTreeSet<St
 }
 
 #[test]
-fn directed_tests_pass_without_planted_bug() {
+fn tests_that_target_planted_bugs_pass_on_unmodified_code() {
     let tests: BTreeSet<String> = directed().into_values().flatten().collect();
     assert_eq!(PROGRAMS.len(), 2, "the unit tests and tests/rules");
     for program in &*PROGRAMS {

@@ -55,7 +55,7 @@ impl Simulation {
             };
             let is_rival = lists.former == plan.lists.former;
             let has_former_list = list.version().stage != ListStage::Both
-                && list.deciding() == plan.lists.former
+                && list.voters_counted_for_quorum() == plan.lists.former
                 && list.version().number < plan.number;
             let former = plan.lists.former;
             // A forgotten program may give the former voters a floor, as it does for a name of its own.

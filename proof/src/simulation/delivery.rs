@@ -64,7 +64,7 @@ impl Simulation {
         let sender = &self.hosts[host];
         let life = sender.life;
         let known = sender.known[voter];
-        let memory = client.shares_poll(voter);
+        let memory = client.instance_for_shared_poll(voter);
         let Some(known) = known.filter(|known| memory == Some(known.memory.instance)) else { return false };
         if !self.rng.happens(500) {
             return false;

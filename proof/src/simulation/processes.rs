@@ -49,7 +49,7 @@ impl Simulation {
                 self.act(host, &action, shown_holder);
             }
         }
-        if matches!(event, Event::WorkStopped) && client.awaits_release() {
+        if matches!(event, Event::WorkStopped) && client.is_release_delayed_by_promise() {
             self.coverage.note(Reached::ReleaseDelayed);
         }
         // Without a pause, the first confirms follow a response.
@@ -102,7 +102,7 @@ impl Simulation {
                 self.lock_another_name(host);
             }
             let now = self.hosts[host].moment(self.now_ns);
-            client.expect_free(now, &self.hosts[host].known);
+            client.assume_lease_is_free(now, &self.hosts[host].known);
         }
         self.hosts[host].client = Some(client);
         self.note(Trace::Changes, || {

@@ -33,18 +33,18 @@ pub(super) fn event(event: ChangeEvent<'_>, has_named_election: bool) -> String 
             abbreviate_names(&identities.iter().map(String::as_str).collect::<Vec<_>>())
         ),
         ChangeEvent::WouldWait(wait) => format!("would wait for {wait}"),
-        ChangeEvent::Planned { stage, wait } => plan(stage, wait),
-        ChangeEvent::TtlAssumed(assumed) => assumed_ttl(assumed),
+        ChangeEvent::Planned { stage, wait } => describe_plan(stage, wait),
+        ChangeEvent::TtlAssumed(assumed) => describe_assumed_ttl(assumed),
         ChangeEvent::Waiting(wait) => format!("waiting for {wait}"),
-        ChangeEvent::Ready { joined, holders } => ready(joined, holders),
-        ChangeEvent::BothListsDecide => "both lists decide now".to_owned(),
+        ChangeEvent::Ready { joined, holders } => describe_ready_voters(joined, holders),
+        ChangeEvent::JointQuorumStarted => "both lists decide now".to_owned(),
         ChangeEvent::WaitingForLeases(wait) => {
             format!("waiting {} for leases of the old list to end", seconds(wait))
         }
     }
 }
 
-fn plan(stage: ListStage, wait: Option<Duration>) -> String {
+fn describe_plan(stage: ListStage, wait: Option<Duration>) -> String {
     // If the duration is unknown, omit it here: the next message, about the TTL that voters assume, gives it.
     let Some(wait) = wait.map(seconds) else { return "the change has not begun".to_owned() };
     match stage {
@@ -62,7 +62,7 @@ fn plan(stage: ListStage, wait: Option<Duration>) -> String {
 }
 
 /// How long the change takes, why, and how to shorten that.
-fn assumed_ttl(AssumedTtl { voters, wait, longest_seen }: &AssumedTtl) -> String {
+fn describe_assumed_ttl(AssumedTtl { voters, wait, longest_seen_ttl }: &AssumedTtl) -> String {
     format!(
         "this change will take about {}: a voter lost its data while too few others could be read, so the longest \
          possible TTL, {}, is assumed at {}. To shorten the wait, stop the command and give it the longest TTL of all \
@@ -70,11 +70,11 @@ fn assumed_ttl(AssumedTtl { voters, wait, longest_seen }: &AssumedTtl) -> String
         seconds(*wait),
         duration::format(MAX_TTL),
         join_names(voters),
-        duration::format(*longest_seen)
+        duration::format(*longest_seen_ttl)
     )
 }
 
-fn ready(joined: &[String], held: usize) -> String {
+fn describe_ready_voters(joined: &[String], held: usize) -> String {
     let voters = match joined.len() {
         0 => "all voters are ready".to_owned(),
         1 => format!("{} has joined", join_names(joined)),
@@ -99,7 +99,7 @@ pub(super) fn conclusion(summary: &ChangeSummary, outcome: ChangeOutcome) -> Str
     format!("{how}: {} {verb}. Next:{steps}", summary.to.join(","))
 }
 
-fn next_steps(ChangeSummary { retired, staying, are_staying_a_quorum, .. }: &ChangeSummary) -> String {
+fn next_steps(ChangeSummary { retired, staying, staying_voters_form_quorum, .. }: &ChangeSummary) -> String {
     let mut steps = Vec::new();
     if !retired.is_empty() {
         steps.push(format!(
@@ -109,7 +109,7 @@ fn next_steps(ChangeSummary { retired, staying, are_staying_a_quorum, .. }: &Cha
         ));
     }
     if !staying.is_empty() {
-        let together = if *are_staying_a_quorum { "" } else { ", together with a retired voter" };
+        let together = if *staying_voters_form_quorum { "" } else { ", together with a retired voter" };
         steps.push(format!(
             "make sure that no old configuration can reach {}: after a loss of data \
              there{together}, a candidate with only the old list could become a second leader",

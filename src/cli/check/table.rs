@@ -16,11 +16,11 @@ const HEADINGS: [&str; 9] =
 /// The indentation of a finding's continuation lines.
 const INDENT: &str = "         ";
 
-pub(super) fn table(check: &CheckReport, paint: ColourMode) -> String {
+pub(super) fn table(check: &CheckReport, colour_mode: ColourMode) -> String {
     let mut text = String::new();
     let mut write_field = |name: &str, value: &str, mark: TextStyle| {
         // Writing to a string cannot fail.
-        let _ = writeln!(text, "{name:<10}{}", paint.on(value, mark));
+        let _ = writeln!(text, "{name:<10}{}", colour_mode.on(value, mark));
     };
     let CheckReport { voters, voters_answering: answering, report, .. } = check;
     if let Some(election) = &check.election {
@@ -39,15 +39,15 @@ pub(super) fn table(check: &CheckReport, paint: ColourMode) -> String {
     }
     crate::cli::status::trust::line(report.trust_servers, *voters, &mut write_field);
     text.push('\n');
-    let rows = check.voter.iter().map(|voter| (voter_mark(voter, &check.findings), row(voter)));
-    text.push_str(&paint.table(HEADINGS, rows));
-    text.push_str(&groups::table(&check.groups, paint));
+    let rows = check.voter.iter().map(|voter| (voter_style(voter, &check.findings), row(voter)));
+    text.push_str(&colour_mode.table(HEADINGS, rows));
+    text.push_str(&groups::table(&check.groups, colour_mode));
     text.push('\n');
     let merged = merge_equal_findings(&check.findings);
     for (finding, voters) in &merged {
-        text.push_str(&format_finding(finding, voters, paint));
+        text.push_str(&format_finding(finding, voters, colour_mode));
     }
-    text.push_str(&conclusion(&merged, paint));
+    text.push_str(&conclusion(&merged, colour_mode));
     text
 }
 
@@ -70,13 +70,16 @@ fn merge_equal_findings(findings: &[Finding]) -> Vec<(&Finding, Vec<&str>)> {
     merged
 }
 
-fn format_finding(finding: &Finding, voters: &[&str], paint: ColourMode) -> String {
+fn format_finding(finding: &Finding, voters: &[&str], colour_mode: ColourMode) -> String {
     let Finding { severity, voter: _, topic: _, what, why, remedy } = finding;
     let names = if voters.is_empty() { String::new() } else { format!("{}: ", voters.join(", ")) };
     let word = format!("{:<8}", severity.as_str());
     // Escape the finding, which may contain text from servers and records.
     let what = printable_untruncated(what);
-    format!("{} {names}{what}\n{INDENT}why: {why}\n{INDENT}do:  {remedy}\n", paint.on(&word, mark(*severity)))
+    format!(
+        "{} {names}{what}\n{INDENT}why: {why}\n{INDENT}do:  {remedy}\n",
+        colour_mode.on(&word, severity_style(*severity))
+    )
 }
 
 /// Like [`printable`], without truncating long text.
@@ -86,7 +89,7 @@ fn printable_untruncated(text: &str) -> String {
 }
 
 /// The numbers of failures and warnings.
-fn conclusion(merged: &[(&Finding, Vec<&str>)], paint: ColourMode) -> String {
+fn conclusion(merged: &[(&Finding, Vec<&str>)], colour_mode: ColourMode) -> String {
     let count = |severity| merged.iter().filter(|(finding, _)| finding.severity == severity).count();
     let failures = count(Severity::Failure);
     let warnings = count(Severity::Warning);
@@ -102,10 +105,10 @@ fn conclusion(merged: &[(&Finding, Vec<&str>)], paint: ColourMode) -> String {
     };
     let summary = format!("{}, {}", plural(failures, "failure"), plural(warnings, "warning"));
     let gap = if merged.is_empty() { "" } else { "\n" };
-    format!("{gap}{}\n", paint.on(&summary, mark))
+    format!("{gap}{}\n", colour_mode.on(&summary, mark))
 }
 
-fn mark(severity: Severity) -> TextStyle {
+fn severity_style(severity: Severity) -> TextStyle {
     match severity {
         Severity::Note => TextStyle::None,
         Severity::Warning => TextStyle::Warn,
@@ -113,14 +116,14 @@ fn mark(severity: Severity) -> TextStyle {
     }
 }
 
-fn voter_mark(voter: &VoterFacts, findings: &[Finding]) -> TextStyle {
+fn voter_style(voter: &VoterFacts, findings: &[Finding]) -> TextStyle {
     let worst = findings
         .iter()
         .filter(|finding| finding.voter.as_ref() == Some(&voter.name))
         .map(|finding| finding.severity)
         .max();
     match (worst, voter.state) {
-        (Some(severity @ (Severity::Warning | Severity::Failure)), _) => mark(severity),
+        (Some(severity @ (Severity::Warning | Severity::Failure)), _) => severity_style(severity),
         (_, VoterCondition::Member) => TextStyle::Good,
         _ => TextStyle::None,
     }

@@ -3,11 +3,11 @@
 use std::fmt::Write as _;
 
 use clap::{Args, Command};
-use quorate_config::keys::{CONFIG_ENVIRONMENT, KEYS, environment_name};
+use quorate_config::keys::{CONFIG_FILE_VARIABLE, KEYS, environment_name};
 use quorate_config::service_flags::variable;
 use quorate_testkit::manual::sync_page;
 
-use super::is_shared;
+use super::is_config_key_flag;
 use crate::cli::exec::ExecArguments;
 use crate::cli::since;
 
@@ -22,7 +22,7 @@ pub const SERVICE_FLAGS: &[&str] = &[
 fn generated_service_flags_match_exec_flags() {
     let exec = ExecArguments::augment_args(Command::new("exec"));
     let mut text = SERVICE_FLAGS_START.to_owned();
-    for argument in exec.get_arguments().filter(|argument| !is_shared(argument)) {
+    for argument in exec.get_arguments().filter(|argument| !is_config_key_flag(argument)) {
         let help = argument.get_long_help().map(ToString::to_string).unwrap_or_default();
         let Some((_, declared)) = help.rsplit_once("[env: ") else { continue };
         let flag = format!("--{}", argument.get_long().unwrap());
@@ -35,9 +35,10 @@ fn generated_service_flags_match_exec_flags() {
 #[test]
 fn chart_template_matches_flag_variables_and_versions() {
     let of_keys = KEYS.iter().filter_map(|key| Some((key.flag?.to_owned(), environment_name(key.path))));
-    let variables = of_keys.chain([("--config".to_owned(), CONFIG_ENVIRONMENT.to_owned())]);
-    let versions =
-        since::flags::<ExecArguments>().into_iter().map(|(flag, since)| (flag, format!("{since}.0")));
+    let variables = of_keys.chain([("--config".to_owned(), CONFIG_FILE_VARIABLE.to_owned())]);
+    let versions = since::flags_with_min_version::<ExecArguments>()
+        .into_iter()
+        .map(|(flag, since)| (flag, format!("{since}.0")));
     let parts = [
         template("flagVariables", "The variable of each flag of the configuration", variables),
         template("flagVersions", "The first version with each flag of `exec` that 0.1.0 lacks", versions),

@@ -26,7 +26,7 @@ pub(super) struct RolloutFlags {
     #[arg(group = SINCE_0_2)]
     min_ready: Duration,
     /// How many trials a new revision gets, from 1 to 3. Each stops the old work, which has to start again if the trial fails
-    #[arg(long, allow_hyphen_values = true, value_name = "N", default_value = "1", value_parser = trials)]
+    #[arg(long, allow_hyphen_values = true, value_name = "N", default_value = "1", value_parser = parse_trials)]
     #[arg(group = SINCE_0_3)]
     trials: u32,
     /// Hand back to a proven revision if work on trial is not ready after this time [default: what the probes allow, plus 2m,
@@ -56,7 +56,7 @@ impl RolloutFlags {
     }
 }
 
-fn trials(text: &str) -> Result<u32, String> {
+fn parse_trials(text: &str) -> Result<u32, String> {
     text.parse().ok().filter(|count| (1..=MAX_TRIALS).contains(count)).ok_or_else(|| {
         format!("give a number from 1 to {MAX_TRIALS}; `quorate inject --no-trials` turns trials off")
     })

@@ -36,7 +36,7 @@ pub(super) fn command_line(reports: &[Report]) -> Option<String> {
         if is_split {
             restrict_to_workloads(&mut flags, &workloads);
         }
-        for advised in advice.iter().copied().map(flag) {
+        for advised in advice.iter().copied().map(flag_for_advice) {
             flags.retain(|(name, _)| *name != advised.0);
             flags.push(advised);
         }
@@ -46,7 +46,7 @@ pub(super) fn command_line(reports: &[Report]) -> Option<String> {
     Some(commands.collect::<Vec<_>>().join(" | "))
 }
 
-fn flag(advice: Advice) -> Flag {
+fn flag_for_advice(advice: Advice) -> Flag {
     match advice {
         Advice::ReuseValues => ("reuse-values".into(), None),
         Advice::TwoReplicas => ("replicas".into(), Some("2".into())),

@@ -3,7 +3,7 @@
 use std::os::fd::AsRawFd;
 
 use clap::Parser;
-use quorate_config::keys::{self, CONFIG_ENVIRONMENT, ELECTION, FORMER_VOTERS};
+use quorate_config::keys::{self, CONFIG_FILE_VARIABLE, ELECTION, FORMER_VOTERS};
 use quorate_config::{Environment, Flags, NameRequirement, load_with};
 use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters, Wrapping};
 use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook};
@@ -26,7 +26,7 @@ impl InjectArguments {
             return Err(format!("--options must not have {option}: give {flag} to inject itself"));
         }
         if settings.mode == Mode::Agent {
-            self.refuse_for_agent(settings)?;
+            self.reject_agent_mode_conflicts(settings)?;
         }
         let is_sidecar = settings.mode == Mode::Sidecar;
         let mut voters = self.voter.iter().chain(&self.former_voter);
@@ -63,7 +63,7 @@ impl InjectArguments {
         Err(refusal.into())
     }
 
-    fn refuse_for_agent(&self, settings: &Settings) -> Result<(), String> {
+    fn reject_agent_mode_conflicts(&self, settings: &Settings) -> Result<(), String> {
         let candidate_only_flags = [
             ("--election", self.election.is_some()),
             ("--shared-election", self.shared_election),
@@ -123,8 +123,8 @@ pub(super) fn validate_handler(flag: &str, json: &str) -> Result<(), String> {
 }
 
 /// The environment variables equivalent to `flags`. Leaves out the election, whose variable is set elsewhere.
-pub(super) fn variables(flags: &Flags) -> Vec<(String, String)> {
-    let file = flags.file.iter().map(|file| (CONFIG_ENVIRONMENT.to_owned(), file.display().to_string()));
+pub(super) fn flags_as_env_vars(flags: &Flags) -> Vec<(String, String)> {
+    let file = flags.file.iter().map(|file| (CONFIG_FILE_VARIABLE.to_owned(), file.display().to_string()));
     let values = flags.values.iter().filter(|(key, _)| key.path != ELECTION);
     let values = values.map(|(key, text)| (keys::environment_name(key.path), text.clone()));
     let former = (!flags.former_voters.is_empty())

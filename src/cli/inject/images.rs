@@ -25,13 +25,13 @@ pub(super) fn read(
     let Some(registries) = arguments.registries(TIMEOUT)? else { return Ok(BTreeMap::new()) };
     let credentials = Credentials::from_docker_files();
     let read = async |image: String| {
-        let config = registries.read(&image, &credentials).await.map_err(|error| with_remedy(&error));
+        let config = registries.read(&image, &credentials).await.map_err(|error| error_with_remedy(&error));
         (image, config)
     };
     block_on(stream::iter(images).map(read).buffer_unordered(MAX_PARALLEL_IMAGES).collect())
 }
 
-fn with_remedy(error: &Error) -> String {
+fn error_with_remedy(error: &Error) -> String {
     let remedy = match error {
         Error::NoLogin(_) | Error::Denied => "Check the name and run `docker login`, or give".to_owned(),
         Error::NoTls(host) => format!("Give --insecure-registry {host}, or"),

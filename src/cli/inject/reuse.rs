@@ -15,34 +15,34 @@ use super::values::ShellWords;
 use super::{InjectArguments, ModeFlag, ReadinessFlag, TrafficFlag};
 
 /// The options that name a health check. They exclude each other.
-const HEALTH_CHECKS: [&str; 4] = ["--health-http", "--health-tcp", "--health-cmd", "--health-probe"];
-const FORMER_VOTER: &str = "--former-voter";
+const HEALTH_CHECK_FLAGS: [&str; 4] = ["--health-http", "--health-tcp", "--health-cmd", "--health-probe"];
+const FORMER_VOTER_FLAG: &str = "--former-voter";
 
-pub(super) struct Source<'a> {
+pub(super) struct FlagSettingsSource<'a> {
     arguments: &'a InjectArguments,
     /// The settings from the flags alone. `None` with `--reuse-values`, where the flags need not be complete.
-    given: Option<Settings>,
+    settings_from_flags: Option<Settings>,
     images: BTreeMap<String, Result<ImageConfig, String>>,
 }
 
-impl<'a> Source<'a> {
+impl<'a> FlagSettingsSource<'a> {
     pub(super) fn new(arguments: &'a InjectArguments) -> Result<Self, String> {
-        let given = (!arguments.reuse_values).then(|| arguments.settings()).transpose()?;
-        Ok(Self { arguments, given, images: BTreeMap::new() })
+        let settings_from_flags = (!arguments.reuse_values).then(|| arguments.settings()).transpose()?;
+        Ok(Self { arguments, settings_from_flags, images: BTreeMap::new() })
     }
 
     pub(super) fn set_images(&mut self, images: BTreeMap<String, Result<ImageConfig, String>>) {
-        match &mut self.given {
-            Some(given) => given.images = images,
+        match &mut self.settings_from_flags {
+            Some(settings_from_flags) => settings_from_flags.images = images,
             None => self.images = images,
         }
     }
 }
 
-impl SettingsSource for Source<'_> {
+impl SettingsSource for FlagSettingsSource<'_> {
     fn settings(&self, earlier: Option<&Settings>) -> Result<Cow<'_, Settings>, String> {
-        if let Some(given) = &self.given {
-            return Ok(Cow::Borrowed(given));
+        if let Some(settings_from_flags) = &self.settings_from_flags {
+            return Ok(Cow::Borrowed(settings_from_flags));
         }
         let mut arguments = self.arguments.clone();
         match earlier {
@@ -112,7 +112,8 @@ impl InjectArguments {
                 if self.voter.is_empty() {
                     self.voter.clone_from(voters);
                     if self.former_voter.is_empty() {
-                        self.former_voter = earlier.option_values(FORMER_VOTER).map(Into::into).collect();
+                        self.former_voter =
+                            earlier.option_values(FORMER_VOTER_FLAG).map(Into::into).collect();
                     }
                 }
             }
@@ -131,11 +132,11 @@ impl InjectArguments {
         let is_given = |flag: &str| option_groups(&given).any(|(given, _)| given == flag);
         let has_check = self.health_http.is_some()
             || self.health_cmd.is_some()
-            || HEALTH_CHECKS.into_iter().any(is_given);
+            || HEALTH_CHECK_FLAGS.into_iter().any(is_given);
         let is_replaced = |flag: &str| {
             is_given(flag)
-                || flag == FORMER_VOTER
-                || has_check && HEALTH_CHECKS.contains(&flag)
+                || flag == FORMER_VOTER_FLAG
+                || has_check && HEALTH_CHECK_FLAGS.contains(&flag)
                 || self.no_health && flag.starts_with("--health-")
         };
         let kept = option_groups(&earlier.options).filter(|(flag, _)| !is_replaced(flag));

@@ -99,8 +99,11 @@ impl WrappingFlags {
                 "--traffic leader needs Quorate 0.2.0, and cannot be combined with {cause}: give --readiness leader instead"
             ));
         }
-        let given =
-            self.newer_wrapping().into_iter().chain(newer_flags(settings)).chain(newer_value(settings));
+        let given = self
+            .wrapping_version_requirement()
+            .into_iter()
+            .chain(flag_version_requirements(settings))
+            .chain(value_version_requirement(settings));
         // The first of those that need the newest version.
         let Some((flag, since)) = given.min_by_key(|(_, since)| Reverse(parse(Some(since)))) else {
             return Ok(());
@@ -124,7 +127,7 @@ impl WrappingFlags {
     }
 
     /// The given `--wrapping`, with the first version that can run its manifests.
-    fn newer_wrapping(&self) -> Option<(String, &'static str)> {
+    fn wrapping_version_requirement(&self) -> Option<(String, &'static str)> {
         let since = match self.version_from_flag() {
             Wrapping::Version02 => SINCE_0_2,
             Wrapping::Version03 | Wrapping::Version04 => SINCE_0_3,
@@ -152,17 +155,17 @@ impl WrappingFlags {
 }
 
 /// The flags in `--options` that version 0.1.0 lacks, each with the version that has added it.
-fn newer_flags(settings: &Settings) -> Vec<(String, &'static str)> {
-    let mut flags = since::flags::<ExecArguments>();
+fn flag_version_requirements(settings: &Settings) -> Vec<(String, &'static str)> {
+    let mut flags = since::flags_with_min_version::<ExecArguments>();
     if settings.mode == Mode::Sidecar {
-        flags.extend(since::flags::<RunArguments>());
+        flags.extend(since::flags_with_min_version::<RunArguments>());
     }
     flags.retain(|(flag, _)| settings.has_option(flag));
     flags
 }
 
 /// The first value in `--options` that is newer than its flag, with the version that has added it.
-fn newer_value(settings: &Settings) -> Option<(String, &'static str)> {
+fn value_version_requirement(settings: &Settings) -> Option<(String, &'static str)> {
     if settings.option_values("--on-exit").any(|value| value == "restart") {
         return Some(("--on-exit restart".to_owned(), SINCE_0_3));
     }

@@ -9,7 +9,7 @@ use quorate_admin::reset::{Reset, StoredList, SurveyResponse};
 use quorate_admin::wording::{holder_name, join_names};
 use quorate_config::Config;
 use quorate_proto::Term;
-use quorate_redis::{Listeners, Survey, SurveyedKey, VoterErrorKind, VoterLists};
+use quorate_redis::{ReleaseSubscribers, Survey, SurveyedKey, VoterErrorKind, VoterLists};
 use quorate_runtime::HolderInfo;
 
 pub(super) fn nothing_to_remove(key_prefix: &str) -> String {
@@ -31,7 +31,7 @@ fn abbreviate_names(held: &BTreeSet<String>) -> String {
 }
 
 /// Describes the planned reset: what is stored, what will be done, and what is not known.
-pub(super) fn plan(config: &Config, reset: &Reset) -> String {
+pub(super) fn describe_plan(config: &Config, reset: &Reset) -> String {
     let plan = reset.plan();
     let surveys = reset.surveys();
     let listening = reset.listeners();
@@ -59,7 +59,7 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
         write_field("not released", &abbreviate_names(&plan.held));
     }
     if plan.largest_term > 0 {
-        write_field("last term", &last_term(plan.largest_term, surveys));
+        write_field("last term", &describe_last_term(plan.largest_term, surveys));
     }
     for surveyed in surveys {
         write_field(&format!("at {}", surveyed.name), &voter_summary(surveyed));
@@ -68,12 +68,12 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
         .iter()
         .filter(|voter| voter.result.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm));
     let unknown: Vec<&str> = denied.map(|voter| voter.name.as_str()).collect();
-    let wait = seconds(plan.wait);
+    let wait = format_seconds(plan.wait);
     let _ = writeln!(
         text,
         "\nIf nothing changes for {wait}, everything that {} store for the key prefix {} will be removed: that concerns every \
          election with this prefix. The history of leaders will be lost, and the next start takes about {wait} before somebody leads.",
-        join_names(&plan.removable),
+        join_names(&plan.voters_to_reset),
         config.key_prefix
     );
     if plan.is_ttl_assumed {
@@ -111,8 +111,8 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
 }
 
 /// A line for each voter whose subscribers to release notifications may be candidates that use another Redis database.
-fn other_database_warnings(listening: &[Response<Listeners>]) -> String {
-    let line = |voter: &Response<Listeners>| {
+fn other_database_warnings(listening: &[Response<ReleaseSubscribers>]) -> String {
+    let line = |voter: &Response<ReleaseSubscribers>| {
         let databases: Vec<String> =
             voter.result.as_ref().ok()?.other_databases.iter().map(u32::to_string).collect();
         (!databases.is_empty()).then(|| {
@@ -127,7 +127,7 @@ fn other_database_warnings(listening: &[Response<Listeners>]) -> String {
     listening.iter().filter_map(line).collect()
 }
 
-fn last_term(largest: Term, surveys: &[SurveyResponse]) -> String {
+fn describe_last_term(largest: Term, surveys: &[SurveyResponse]) -> String {
     let records = surveys.iter().filter_map(|surveyed| surveyed.result.as_ref().ok());
     let mut records = records.flat_map(Survey::records);
     let record = records.find(|(_, record)| record.term == Some(largest) && !record.who.is_empty());
@@ -157,7 +157,7 @@ fn voter_summary(surveyed: &SurveyResponse) -> String {
     }
 }
 
-pub(super) fn removed(key_prefix: &str, at: &[&str]) -> String {
+pub(super) fn describe_removal(key_prefix: &str, at: &[&str]) -> String {
     format!(
         "removed from {}: nothing is left there for the key prefix {key_prefix}, and no lease key of Quorate. The next start is \
          an epoch reset; its terms start from the current time and are larger than all before.\n",
@@ -166,7 +166,7 @@ pub(super) fn removed(key_prefix: &str, at: &[&str]) -> String {
 }
 
 /// Formats a duration in seconds, rounded up to a tenth.
-fn seconds(duration: Duration) -> String {
+fn format_seconds(duration: Duration) -> String {
     let tenths = duration.as_millis().div_ceil(100);
     format!("{}.{} s", tenths / 10, tenths % 10)
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_admin::resign::{self, Host, HostReport, HostSurvey, ResignEvent, ResignReport};
 use quorate_admin::wording::abbreviate_names;
 
-use super::{ResignArguments, WAITING_MESSAGE, text, warn_of_leaderless};
+use super::{ResignArguments, WAITING_MESSAGE, format_report, warn_of_leaderless};
 use crate::cli::output::{self, OutputFormat};
 use crate::cli::{Exit, block_on};
 
@@ -54,7 +54,7 @@ fn print_report(HostReport { agents, left }: &HostReport, cooldown: Duration) ->
             ResignReport::One(report) => format!("election {}", report.election),
             ResignReport::Several(report) => format!("the elections at {}", report.agent),
         };
-        for line in text(report).lines() {
+        for line in format_report(report).lines() {
             output::print(&format!("{subject}: {line}\n"))?;
         }
     }

@@ -23,13 +23,15 @@ pub(super) async fn print(config: &Config, format: TableFormat) -> anyhow::Resul
     Ok(if listing.has_quorum { Exit::Success } else { Exit::NoQuorum })
 }
 
-fn as_table(listing: &Listing, key_prefix: &str, paint: ColourMode) -> String {
-    let mut parts = vec![summary_fields(listing, key_prefix, paint)];
+fn as_table(listing: &Listing, key_prefix: &str, colour_mode: ColourMode) -> String {
+    let mut parts = vec![summary_fields(listing, key_prefix, colour_mode)];
     if !listing.elections.is_empty() {
-        parts.push(paint.table(HEADINGS, listing.elections.iter().map(|one| (mark(one), row(one)))));
+        parts.push(
+            colour_mode.table(HEADINGS, listing.elections.iter().map(|one| (election_style(one), row(one)))),
+        );
     }
     if !listing.locks.is_empty() || listing.more_locks > 0 {
-        parts.push(locks(listing, paint));
+        parts.push(format_locks(listing, colour_mode));
     }
     let notes = listing.notes_for_people();
     if !notes.is_empty() {
@@ -38,11 +40,11 @@ fn as_table(listing: &Listing, key_prefix: &str, paint: ColourMode) -> String {
     parts.join("\n")
 }
 
-fn summary_fields(listing: &Listing, key_prefix: &str, paint: ColourMode) -> String {
+fn summary_fields(listing: &Listing, key_prefix: &str, colour_mode: ColourMode) -> String {
     let mut text = String::new();
     let mut write_field = |name: &str, value: &str, mark: TextStyle| {
         // Writing to a string cannot fail.
-        let _ = writeln!(text, "{name:<11}{}", paint.on(value, mark));
+        let _ = writeln!(text, "{name:<11}{}", colour_mode.on(value, mark));
     };
     let all = listing.elections.len();
     let without = listing.elections.iter().filter(|one| one.leader.is_none()).count();
@@ -65,12 +67,12 @@ fn summary_fields(listing: &Listing, key_prefix: &str, paint: ColourMode) -> Str
     for (name, candidates) in
         single.chain(listing.sets.iter().map(|set| ("a set".to_owned(), &set.candidates)))
     {
-        if let Some(warning) = candidates::undeclared_sharing(candidates) {
+        if let Some(warning) = candidates::undeclared_sharing_warning(candidates) {
             write_field("shared", &format!("in {name}, {warning}"), TextStyle::Warn);
         }
     }
     let voters = &listing.voters;
-    write_field("voters", &table::voters(voters), table::voters_mark(voters));
+    write_field("voters", &table::voter_summary(voters), table::voter_summary_style(voters));
     change::line(voters, &mut write_field);
     trust::line(voters.trust_servers, voters.voters, &mut write_field);
     text
@@ -80,15 +82,15 @@ fn row(election: &ElectionSummary) -> [String; 6] {
     let shared = if election.set.is_some() { " (set)" } else { "" };
     [
         printable(&election.election),
-        holder(election),
-        since(election),
+        leader_cell(election),
+        leading_since_cell(election),
         election.work.map_or("-", WorkState::word).to_owned(),
         format!("{}{shared}", election.candidate_count),
         election.pause.as_ref().map_or_else(|| "-".to_owned(), Pause::details),
     ]
 }
 
-fn mark(election: &ElectionSummary) -> TextStyle {
+fn election_style(election: &ElectionSummary) -> TextStyle {
     match (&election.leader, election.work) {
         _ if election.pause.is_some() => TextStyle::Warn,
         (Some(_), None | Some(WorkState::Ready)) => TextStyle::None,
@@ -97,7 +99,7 @@ fn mark(election: &ElectionSummary) -> TextStyle {
     }
 }
 
-fn holder(election: &ElectionSummary) -> String {
+fn leader_cell(election: &ElectionSummary) -> String {
     let identity = election.leader.as_ref().and_then(|shown| shown.leader.identity.as_deref());
     let word = match election.state {
         State::Leading => identity.unwrap_or("(without a name)"),
@@ -110,15 +112,16 @@ fn holder(election: &ElectionSummary) -> String {
     word.to_owned()
 }
 
-fn since(election: &ElectionSummary) -> String {
+fn leading_since_cell(election: &ElectionSummary) -> String {
     election.since.clone().unwrap_or_else(|| "-".to_owned())
 }
 
-fn locks(listing: &Listing, paint: ColourMode) -> String {
-    let row =
-        |lock: &ElectionSummary| (TextStyle::None, [printable(&lock.election), holder(lock), since(lock)]);
+fn format_locks(listing: &Listing, colour_mode: ColourMode) -> String {
+    let row = |lock: &ElectionSummary| {
+        (TextStyle::None, [printable(&lock.election), leader_cell(lock), leading_since_cell(lock)])
+    };
     let table =
-        paint.table(["LOCK", "HOLDER", "SINCE"], listing.locks.iter().take(MAX_LISTED_LOCKS).map(row));
+        colour_mode.table(["LOCK", "HOLDER", "SINCE"], listing.locks.iter().take(MAX_LISTED_LOCKS).map(row));
     match (listing.locks.len().saturating_sub(MAX_LISTED_LOCKS), listing.more_locks) {
         (0, 0) => table,
         (more, 0) => format!("{table}and {more} more; -o json names all\n"),

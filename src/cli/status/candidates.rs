@@ -10,10 +10,10 @@ use crate::cli::style::TextStyle;
 
 /// The candidates in one line.
 pub(super) fn names(candidates: &[CandidateReport]) -> String {
-    candidates.iter().map(name).collect::<Vec<_>>().join(", ")
+    candidates.iter().map(describe_candidate).collect::<Vec<_>>().join(", ")
 }
 
-fn name(CandidateReport { identity, priority, unable, .. }: &CandidateReport) -> String {
+fn describe_candidate(CandidateReport { identity, priority, unable, .. }: &CandidateReport) -> String {
     let priority = (*priority > 0).then(|| format!("priority {priority}"));
     let unable = unable.as_ref().map(|why| format!("cannot lead: {why}"));
     let more: Vec<_> = priority.into_iter().chain(unable).collect();
@@ -22,7 +22,7 @@ fn name(CandidateReport { identity, priority, unable, .. }: &CandidateReport) ->
 
 /// A warning if the candidates belong to several workloads or namespaces without declaring a shared election,
 /// or to clusters that rollouts cannot tell apart.
-pub(super) fn undeclared_sharing(candidates: &[CandidateReport]) -> Option<String> {
+pub(super) fn undeclared_sharing_warning(candidates: &[CandidateReport]) -> Option<String> {
     let owners = CandidateReport::undeclared_owners(candidates);
     if owners.is_empty() {
         return CandidateReport::cluster_warning(candidates).map(str::to_owned);

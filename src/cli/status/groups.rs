@@ -7,12 +7,12 @@ use crate::cli::style::{ColourMode, TextStyle};
 const HEADINGS: [&str; 5] = ["VOTER", "PRIMARY", "ASKED", "EPOCH", "ANSWER"];
 
 /// Formats a blank line and a table of all Sentinels and cluster nodes. Empty if no voter has any.
-pub(in crate::cli) fn table(groups: &[GroupReport], paint: ColourMode) -> String {
+pub(in crate::cli) fn table(groups: &[GroupReport], colour_mode: ColourMode) -> String {
     if groups.is_empty() {
         return String::new();
     }
     let rows = groups.iter().flat_map(|group| group.members.iter().map(|member| row(group, member)));
-    format!("\n{}", paint.table(HEADINGS, rows))
+    format!("\n{}", colour_mode.table(HEADINGS, rows))
 }
 
 /// Summarizes which primary a voter's Sentinels or nodes report, for a line of `--watch`.

@@ -11,33 +11,33 @@ use crate::cli::style::{ColourMode, TextStyle};
 
 const MAX_LISTED_LEADERLESS: usize = 20;
 
-pub(super) fn table(set: &SetReport, paint: ColourMode) -> String {
+pub(super) fn table(set: &SetReport, colour_mode: ColourMode) -> String {
     let mut text = String::new();
     let mut write_field = |name: &str, value: &str, mark: TextStyle| {
         // Writing to a string cannot fail.
-        let _ = writeln!(text, "{name:<10}{}", paint.on(value, mark));
+        let _ = writeln!(text, "{name:<10}{}", colour_mode.on(value, mark));
     };
     let all = set.elections.len();
     let without = set.without_leader.len();
     let worst = set.elections.iter().find(|report| report.leader.is_none());
-    let mark = worst.map_or(TextStyle::Good, table::leader_mark);
+    let mark = worst.map_or(TextStyle::Good, table::leader_style);
     let state = if set.has_quorum {
         format!("{all}, {without} without a leader")
     } else {
         format!("{all}; too few voters answer to say who leads {without} of them")
     };
     write_field("elections", &state, mark);
-    if let Some(unready) = unready_work(set) {
+    if let Some(unready) = describe_unready_work(set) {
         write_field("work", &unready, TextStyle::Bad);
     }
     if let Some(first) = set.elections.first() {
-        write_field("voters", &table::voters(first), table::voters_mark(first));
+        write_field("voters", &table::voter_summary(first), table::voter_summary_style(first));
         change::line(first, &mut write_field);
     }
     if !set.candidates.is_empty() {
         write_field("processes", &candidates::names(&set.candidates), TextStyle::None);
     }
-    if let Some(warning) = candidates::undeclared_sharing(&set.candidates) {
+    if let Some(warning) = candidates::undeclared_sharing_warning(&set.candidates) {
         write_field("shared", &warning, TextStyle::Warn);
     }
     candidates::revision_lines(&set.candidates, &set.absent_revisions, &mut write_field);
@@ -48,7 +48,7 @@ pub(super) fn table(set: &SetReport, paint: ColourMode) -> String {
     });
     if !set.leaders.is_empty() {
         text.push('\n');
-        text.push_str(&paint.table(["LEADER", "LEADS", "ELECTIONS"], rows));
+        text.push_str(&colour_mode.table(["LEADER", "LEADS", "ELECTIONS"], rows));
     }
     let without = || set.elections.iter().filter(|report| report.leader.is_none());
     if without().next().is_some() {
@@ -57,9 +57,9 @@ pub(super) fn table(set: &SetReport, paint: ColourMode) -> String {
         };
         let rows = without()
             .take(MAX_LISTED_LEADERLESS)
-            .map(|report| (table::leader_mark(report), [report.election.clone(), why(report)]));
+            .map(|report| (table::leader_style(report), [report.election.clone(), why(report)]));
         text.push('\n');
-        text.push_str(&paint.table(["WITHOUT A LEADER", ""], rows));
+        text.push_str(&colour_mode.table(["WITHOUT A LEADER", ""], rows));
         if let Some(more @ 1..) = without().count().checked_sub(MAX_LISTED_LEADERLESS) {
             let _ = writeln!(text, "and {more} more; -o json names all");
         }
@@ -75,7 +75,7 @@ pub(super) fn table(set: &SetReport, paint: ColourMode) -> String {
 }
 
 /// Names the elections whose work is known not to be ready, if there are any.
-fn unready_work(set: &SetReport) -> Option<String> {
+fn describe_unready_work(set: &SetReport) -> Option<String> {
     let describe = |report: &Report| Some(format!("{} ({})", report.election, report.unready_work()?));
     let unready: Vec<_> = set.elections.iter().filter_map(describe).collect();
     let names: Vec<_> = unready.iter().map(String::as_str).collect();
@@ -93,7 +93,7 @@ pub(super) fn summary(set: &SetReport) -> String {
         format!("; {} {state}: {}", without.len(), abbreviate_names(&without))
     };
     let change = set.elections.first().map(change::summary).unwrap_or_default();
-    let work = unready_work(set).map_or_else(String::new, |unready| format!("; work {unready}"));
+    let work = describe_unready_work(set).map_or_else(String::new, |unready| format!("; work {unready}"));
     format!(
         "{} elections: {}{without}{work}{change}",
         set.elections.len(),

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use quorate_admin::status::{
-    LeaderReport, MemoryReport, Report, State, VoterCondition, VoterReport, format_quorum,
+    LeaderReport, Report, State, StoredDataReport, VoterCondition, VoterReport, format_quorum,
 };
 use quorate_proto::TrustServers;
 
@@ -15,14 +15,14 @@ const HEADINGS: [&str; 9] =
     ["VOTER", "STANDING", "HOLDS LEADER", "LEASE LEFT", "RECORD", "MEMORY", "ROUND TRIP", "CLOCK", "SERVER"];
 
 /// Formats the full report. `wall_us` is this host's Unix time, from which ages are computed.
-pub(super) fn table(report: &Report, wall_us: u64, paint: ColourMode) -> String {
+pub(super) fn table(report: &Report, wall_us: u64, colour_mode: ColourMode) -> String {
     let mut text = String::new();
     let mut write_field = |name: &str, value: &str, mark: TextStyle| {
         // Writing to a string cannot fail.
-        let _ = writeln!(text, "{name:<11}{}", paint.on(value, mark));
+        let _ = writeln!(text, "{name:<11}{}", colour_mode.on(value, mark));
     };
     write_field("election", &report.election, TextStyle::Bold);
-    write_field("leader", &leader_summary(report), leader_mark(report));
+    write_field("leader", &leader_summary(report), leader_style(report));
     if let Some(state) = report.work {
         write_field("work", state.word(), report.unready_work().map_or(TextStyle::Good, |_| TextStyle::Bad));
     }
@@ -40,18 +40,18 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: ColourMode) -> String 
     if let Some(leader) = &report.leader {
         write_field("term", &leader.leader.term.to_string(), TextStyle::None);
         write_field("since", &time_and_age(leader.since.as_deref(), wall_us), TextStyle::None);
-        let ttl = report.ttl_ms.map_or_else(String::new, |ttl| format!(" of {}", seconds(ttl)));
-        let validity = seconds(report.validity_remaining_ms);
+        let ttl = report.ttl_ms.map_or_else(String::new, |ttl| format!(" of {}", format_seconds(ttl)));
+        let validity = format_seconds(report.validity_remaining_ms);
         write_field("validity", &format!("{validity} left{ttl}, as the voters see it"), TextStyle::None);
     }
     if !report.candidates.is_empty() {
         write_field("candidates", &candidates::names(&report.candidates), TextStyle::None);
     }
-    if let Some(warning) = candidates::undeclared_sharing(&report.candidates) {
+    if let Some(warning) = candidates::undeclared_sharing_warning(&report.candidates) {
         write_field("shared", &warning, TextStyle::Warn);
     }
     candidates::revision_lines(&report.candidates, &report.absent_revisions, &mut write_field);
-    write_field("voters", &voters(report), voters_mark(report));
+    write_field("voters", &voter_summary(report), voter_summary_style(report));
     if let Some(spare) = report.margin.spare {
         let held = report.voters_held;
         write_field(
@@ -63,7 +63,9 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: ColourMode) -> String 
     change::line(report, &mut write_field);
     super::trust::line(report.trust_servers, report.voters, &mut write_field);
     text.push('\n');
-    text.push_str(&paint.table(HEADINGS, report.voter.iter().map(|voter| (mark(voter), row(voter)))));
+    text.push_str(
+        &colour_mode.table(HEADINGS, report.voter.iter().map(|voter| (voter_style(voter), row(voter)))),
+    );
     if !report.notes_for_people.is_empty() {
         text.push('\n');
         report.notes_for_people.iter().for_each(|note| {
@@ -88,7 +90,7 @@ pub(super) fn line(report: &Report, wall_us: u64) -> String {
     format!(
         "{at}{}{term}{work}{pause}; {}{}{}\n",
         leader_summary(report),
-        voters(report),
+        voter_summary(report),
         non_members.concat(),
         change::summary(report)
     )
@@ -138,7 +140,7 @@ pub(in crate::cli) fn leader_summary(report: &Report) -> String {
     }
 }
 
-pub(super) fn leader_mark(report: &Report) -> TextStyle {
+pub(super) fn leader_style(report: &Report) -> TextStyle {
     match report.state {
         State::Leading => TextStyle::Good,
         _ if report.are_voters_new => TextStyle::None,
@@ -146,7 +148,7 @@ pub(super) fn leader_mark(report: &Report) -> TextStyle {
     }
 }
 
-pub(super) fn voters_mark(report: &Report) -> TextStyle {
+pub(super) fn voter_summary_style(report: &Report) -> TextStyle {
     if report.margin.may_fail.is_none() && !report.are_voters_new {
         TextStyle::Bad
     } else if report.shared_node.is_some() {
@@ -168,7 +170,7 @@ fn time_and_age(time: Option<&str>, wall_us: u64) -> String {
     }
 }
 
-pub(super) fn voters(report: &Report) -> String {
+pub(super) fn voter_summary(report: &Report) -> String {
     let members = report.members.len();
     let voters = report.voters;
     let quorum = format_quorum(report);
@@ -204,7 +206,7 @@ fn row(voter: &VoterReport) -> [String; 9] {
         if voter.holds_leader { "yes" } else { "-" }.to_owned(),
         match voter.foreign_key {
             Some(_) => "foreign".to_owned(),
-            None => or_dash(voter.lease_remaining_ms.map(seconds)),
+            None => or_dash(voter.lease_remaining_ms.map(format_seconds)),
         },
         or_dash(if voter.has_record {
             voter.record_version.map(|version| version.to_string())
@@ -219,17 +221,17 @@ fn row(voter: &VoterReport) -> [String; 9] {
 }
 
 /// The MEMORY column: whether the voter's data is old enough to grant a lease that nobody holds.
-fn memory(memory: &MemoryReport) -> String {
+fn memory(memory: &StoredDataReport) -> String {
     if !memory.has_floor {
         "no floor".to_owned()
     } else if memory.is_old_enough() {
         "old enough".to_owned()
     } else {
-        format!("{} of {}", seconds(memory.age_ms), seconds(memory.needed_age_ms))
+        format!("{} of {}", format_seconds(memory.age_ms), format_seconds(memory.needed_age_ms))
     }
 }
 
-fn mark(voter: &VoterReport) -> TextStyle {
+fn voter_style(voter: &VoterReport) -> TextStyle {
     match voter.state {
         VoterCondition::Member if voter.holds_leader => TextStyle::Good,
         VoterCondition::Member | VoterCondition::Retired => TextStyle::None,
@@ -242,6 +244,6 @@ fn mark(voter: &VoterReport) -> TextStyle {
 }
 
 /// Formats milliseconds as seconds, rounded down to a tenth.
-fn seconds(ms: u64) -> String {
+fn format_seconds(ms: u64) -> String {
     format!("{}.{} s", ms / 1000, ms % 1000 / 100)
 }

@@ -192,15 +192,15 @@ impl ChaosFixture {
         voter: usize,
         there: bool,
         back: bool,
-        act: fn(&Host, &Host),
+        apply_fault: fn(&Host, &Host),
     ) {
         let candidate = &self.candidates[candidate].host;
         let voter = &self.voters[voter].host;
         if there {
-            act(candidate, voter);
+            apply_fault(candidate, voter);
         }
         if back {
-            act(voter, candidate);
+            apply_fault(voter, candidate);
         }
     }
 

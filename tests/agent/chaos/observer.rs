@@ -148,18 +148,18 @@ fn work(identity: &str, address: SocketAddr, resource: &Resource, should_stop: &
         if let Ok((200, response)) = send_request(address, "/leaderz")
             && let Some(term) = LeaderEndpoint::Leaderz.term(&response)
         {
-            let act = FencedWrite { identity: identity.to_owned(), term, requested_at };
+            let write = FencedWrite { identity: identity.to_owned(), term, requested_at };
             if nth % LATE_WRITE_EVERY == 0 {
-                late.push(act);
+                late.push(write);
             } else {
-                resource.take(&act);
+                resource.take(&write);
             }
         }
-        late.extract_if(.., |act| since(act.requested_at) > LATE_WRITE_DELAY)
-            .for_each(|act| resource.take(&act));
+        late.extract_if(.., |write| since(write.requested_at) > LATE_WRITE_DELAY)
+            .for_each(|write| resource.take(&write));
         std::thread::sleep(PAUSE);
     }
-    for act in &late {
-        resource.take(act);
+    for write in &late {
+        resource.take(write);
     }
 }

@@ -26,7 +26,7 @@ struct Claim {
 struct ResourceState {
     /// By term: who claimed it, and when.
     claims: BTreeMap<u64, Claim>,
-    acts: usize,
+    accepted: usize,
     refused: usize,
 }
 
@@ -39,46 +39,46 @@ impl Resource {
     ///
     /// That may happen only to a delayed write. A candidate that is asked after the larger term was claimed must not
     /// report that it leads.
-    pub fn take(&self, act: &FencedWrite) {
+    pub fn take(&self, write: &FencedWrite) {
         let mut taken = self.0.lock().unwrap();
-        let larger = taken.claims.range(act.term + 1..).map(|(term, claim)| (*term, claim.since));
+        let larger = taken.claims.range(write.term + 1..).map(|(term, claim)| (*term, claim.since));
         if let Some((term, since)) = larger.min_by_key(|(_, since)| *since) {
-            assert!(act.requested_at <= since, "{act:?} was allowed after term {term} had been claimed");
+            assert!(write.requested_at <= since, "{write:?} was allowed after term {term} had been claimed");
             taken.refused += 1;
             return;
         }
-        taken.acts += 1;
-        let first = || Claim { identity: act.identity.clone(), since: boot_time() };
-        let claim = taken.claims.entry(act.term).or_insert_with(first);
-        assert_eq!(claim.identity, act.identity, "two leaders of term {}", act.term);
+        taken.accepted += 1;
+        let first = || Claim { identity: write.identity.clone(), since: boot_time() };
+        let claim = taken.claims.entry(write.term).or_insert_with(first);
+        assert_eq!(claim.identity, write.identity, "two leaders of term {}", write.term);
     }
 
     /// The numbers of accepted and of refused writes.
     pub fn counts(&self) -> (usize, usize) {
         let taken = self.0.lock().unwrap();
-        (taken.acts, taken.refused)
+        (taken.accepted, taken.refused)
     }
 }
 
 #[test]
 fn resource_refuses_late_writes_and_detects_two_leaders() {
-    let act = |identity: &str, term, requested_at| FencedWrite {
+    let write = |identity: &str, term, requested_at| FencedWrite {
         identity: identity.to_owned(),
         term,
         requested_at,
     };
     let after = |before: &[FencedWrite], last: &FencedWrite| {
         let resource = Resource::default();
-        for act in before {
-            resource.take(act);
+        for write in before {
+            resource.take(write);
         }
         std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| resource.take(last))).ok()?;
         Some(resource.counts())
     };
     let early = boot_time();
     let later = boot_time() + Duration::from_hours(1);
-    let [first, second] = [act("a", 1, early), act("b", 2, early)];
+    let [first, second] = [write("a", 1, early), write("b", 2, early)];
     assert_eq!(after(&[first.clone(), second.clone()], &first), Some((2, 1)), "a late act");
-    assert_eq!(after(&[second], &act("a", 1, later)), None, "one that led alongside a newer leader");
-    assert_eq!(after(&[first], &act("b", 1, early)), None, "a term that came twice");
+    assert_eq!(after(&[second], &write("a", 1, later)), None, "one that led alongside a newer leader");
+    assert_eq!(after(&[first], &write("b", 1, early)), None, "a term that came twice");
 }

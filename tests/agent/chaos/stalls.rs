@@ -78,7 +78,7 @@ fn time_without_stalls(period: &Range<Duration>, mut stalls: Vec<Range<Duration>
 }
 
 #[test]
-fn overlapping_stalls_and_recovery_are_subtracted_once() {
+fn time_without_stalls_subtracts_overlapping_stalls_only_once() {
     let ms = Duration::from_millis;
     let period = ms(10_000)..ms(20_000);
     assert_eq!(time_without_stalls(&period, vec![ms(0)..ms(100), ms(21_000)..ms(22_000)]), ms(10_000));

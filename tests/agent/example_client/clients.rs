@@ -111,7 +111,7 @@ impl Clients {
         let work_log = self.work_log();
         let whole_lines = work_log.rsplit_once('\n').unwrap_or_default().0.lines();
         let mut terms: Vec<u64> =
-            whole_lines.map(|act| act.rsplit(' ').next().unwrap().parse().unwrap()).collect();
+            whole_lines.map(|line| line.rsplit(' ').next().unwrap().parse().unwrap()).collect();
         terms.dedup();
         assert!(terms.is_sorted(), "an act came after one of a later term: {terms:?}");
         terms.len()

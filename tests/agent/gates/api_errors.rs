@@ -231,7 +231,7 @@ fn failed_command_emits_kubernetes_event() {
 /// The pod outlives the process, and no other candidate may be there to remove the label.
 #[test]
 #[ignore = "slow"]
-fn withdrawal_that_outlasts_the_release_finishes_before_exit() {
+fn exit_waits_for_slow_label_removal_after_lease_release() {
     let voters = Voters::warmed_up(3, TTL);
     let mut pod = pod_handler();
     let mut has_conflicted = false;

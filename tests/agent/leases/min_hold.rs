@@ -56,7 +56,7 @@ fn min_hold_ends_on_request_pause_or_shutdown() {
 }
 
 #[test]
-fn dead_client_gets_no_min_hold() {
+fn lease_of_dead_client_expires_despite_minimum_hold() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let a = Host::new("a", &voters, SHORT_TTL);
     let lease = a.take(&with_min_hold(HOUR, lock()));

@@ -60,10 +60,10 @@ fn delete_waits_for_verify_promise() {
     let waiter = host.waiter(&campaign());
     let term = lease.term;
     let asked = clock::now().at;
-    let act = Duration::from_secs(1);
+    let promised_duration = Duration::from_secs(1);
     crate::verify::promised_end(&host.agent, term, "&election=orders&forMs=1000");
     let deleting = thread::spawn(|| lease.delete());
-    waiter.assert_acquires_after(term, asked.plus(act));
+    waiter.assert_acquires_after(term, asked.plus(promised_duration));
     deleting.join().unwrap();
 }
 

@@ -89,7 +89,7 @@ fn waiting_requests_leave_file_descriptors_for_probes() {
 }
 
 #[test]
-fn limit_1_means_lock_and_resign_covers_later_campaigns() {
+fn limit_of_one_is_plain_lock_and_resign_blocks_later_campaigns() {
     let voters = Voters::warmed_up(3, TTL);
     let a = Host::of(Launch::agent("a", voters.urls(), TTL).flag("--election", "unused"));
     eventually("it says so", || a.agent.log().contains("election is ignored"));

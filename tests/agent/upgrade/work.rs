@@ -16,7 +16,7 @@ const RELEASE: &str = "0.1.0";
 
 #[test]
 #[ignore = "needs a released program"]
-fn leader_of_v0_1_0_yields_for_trial_and_recovers_lease() {
+fn leader_of_v0_1_0_yields_for_rollout_trial_then_leads_again() {
     let Some(program) = released(RELEASE) else { return };
     let voters = Voters::warmed_up(3, LONG_TTL);
     let pod = |name: &str, options: &[&str]| {

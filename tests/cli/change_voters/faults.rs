@@ -16,7 +16,7 @@ const NEW: &str = "d";
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Step {
     Prepared,
-    BothListsDecide,
+    JointQuorumStarted,
     Finished,
     OnlyTheNewList,
 }
@@ -47,7 +47,7 @@ fn assert_survives_fault(step: Step, fault: Fault, victim: &str) {
     let both = servers.lists("abc", "bcd");
     match step {
         Step::Prepared => {}
-        Step::BothListsDecide => both.start(&[]).kill_after_line("for leases of the old list to end"),
+        Step::JointQuorumStarted => both.start(&[]).kill_after_line("for leases of the old list to end"),
         Step::Finished | Step::OnlyTheNewList => drop(both.change_voters(&[])),
     }
     let lists = servers.lists(former, "bcd");
@@ -65,7 +65,7 @@ fn assert_survives_fault(step: Step, fault: Fault, victim: &str) {
     let (second, second_term) = elect(&lists, "second");
     assert!(second_term > first_term);
 
-    if matches!(step, Step::Prepared | Step::BothListsDecide) {
+    if matches!(step, Step::Prepared | Step::JointQuorumStarted) {
         let is_gone = fault == Fault::Down && victim == RETIRED;
         if fault == Fault::Down && !is_gone {
             servers.restart(victim, RestartData::Empty);
@@ -99,7 +99,7 @@ fn election_survives_voter_fault_before_change() {
 #[test]
 #[ignore = "needs other versions of the server"]
 fn election_survives_voter_fault_during_change() {
-    assert_survives_each_fault_at(Step::BothListsDecide);
+    assert_survives_each_fault_at(Step::JointQuorumStarted);
 }
 
 #[test]

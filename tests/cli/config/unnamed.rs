@@ -26,7 +26,7 @@ fn single_voter_gets_default_name_in_every_source() {
 }
 
 #[test]
-fn single_voter_is_refused_if_forbidden_or_overriding_list() {
+fn single_voter_is_refused_if_forbidden_or_replacing_longer_voter_list() {
     let by_variable = || ConfigFixture::valid_with("").variable("QUORATE_VOTERS", "redis://one");
     by_variable().assert_refused_with(&[
         "quorate.yaml:2:1",

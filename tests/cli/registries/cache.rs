@@ -12,7 +12,7 @@ use super::mock::{BASIC_AUTH, MockServer, image_response, status};
 use super::{pull_secret, registries};
 
 fn cache(freshness: Duration) -> CachedRegistries {
-    CachedRegistries::new(registries(TEST_TIMEOUT)).with_freshness(freshness)
+    CachedRegistries::new(registries(TEST_TIMEOUT)).with_cache_ttl(freshness)
 }
 
 #[tokio::test]
@@ -39,7 +39,7 @@ async fn concurrent_reads_share_one_fetch_per_login() {
 }
 
 #[tokio::test]
-async fn stale_entry_is_served_during_outage_until_refusal() {
+async fn stale_cached_image_is_served_during_outage_until_registry_refuses() {
     // Below 100 it is the version that the tag names, and else a status.
     let state = Arc::new(AtomicU16::new(0));
     let seen = Arc::clone(&state);

@@ -29,11 +29,11 @@ pub struct Journal {
 impl Journal {
     /// In the order of time.
     pub fn records(&self) -> Vec<WorkRecord> {
-        let mut acts = Vec::new();
+        let mut records = Vec::new();
         for (cluster, folder) in &self.folders {
             for log in entries(folder).iter().flat_map(|pod| entries(&pod.join(self.container))) {
                 let text = fs::read_to_string(&log).unwrap();
-                acts.extend(text.lines().filter_map(parse).map(|(term, at)| WorkRecord {
+                records.extend(text.lines().filter_map(parse).map(|(term, at)| WorkRecord {
                     at,
                     term,
                     cluster,
@@ -41,9 +41,9 @@ impl Journal {
                 }));
             }
         }
-        acts.retain(|act| act.at > self.begun);
-        acts.sort();
-        acts
+        records.retain(|record| record.at > self.begun);
+        records.sort();
+        records
     }
 
     /// Waits for a new line from that cluster.
@@ -51,7 +51,7 @@ impl Journal {
         let now = boot_time();
         let mut last = None;
         eventually(&format!("{cluster} works"), TEST_TIMEOUT, || {
-            last = self.records().pop().filter(|act| act.at > now && act.cluster == cluster);
+            last = self.records().pop().filter(|record| record.at > now && record.cluster == cluster);
             last.is_some()
         });
         last.unwrap()
@@ -73,24 +73,28 @@ impl Journal {
         event();
         let last = self.await_work_in(to);
         self.assert_one_at_a_time();
-        let mut acts = self.records();
-        acts.retain(|act| (first.at..=last.at).contains(&act.at));
-        let gap = acts.windows(2).map(|pair| pair[1].at.saturating_sub(pair[0].at)).max().unwrap();
+        let mut records = self.records();
+        records.retain(|record| (first.at..=last.at).contains(&record.at));
+        let gap = records.windows(2).map(|pair| pair[1].at.saturating_sub(pair[0].at)).max().unwrap();
         println!(
             "measured: {what}: at most {gap:.2?} between two lines, in {:.0?}",
             last.at.saturating_sub(first.at)
         );
-        acts.dedup_by_key(|act| act.term);
-        for act in &acts[1..] {
-            println!("measured: {what}: {} began after {:.1?}", act.cluster, act.at.saturating_sub(first.at));
+        records.dedup_by_key(|record| record.term);
+        for record in &records[1..] {
+            println!(
+                "measured: {what}: {} began after {:.1?}",
+                record.cluster,
+                record.at.saturating_sub(first.at)
+            );
         }
-        acts.iter().map(|act| act.cluster).collect()
+        records.iter().map(|record| record.cluster).collect()
     }
 
     /// Each term had one pod, and no line came after one of a later term.
     pub fn assert_one_at_a_time(&self) {
         let mut turns = self.records();
-        turns.dedup_by_key(|act| (act.term, act.log.clone()));
+        turns.dedup_by_key(|record| (record.term, record.log.clone()));
         assert!(turns.is_sorted_by(|one, next| one.term < next.term), "two worked at once: {turns:#?}");
         assert!(turns[0].term > 0, "work without a candidate: {turns:#?}");
     }

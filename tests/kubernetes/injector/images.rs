@@ -51,7 +51,7 @@ fn entrypoint_comes_from_mirror_or_sibling_pod() {
 }
 
 #[test]
-fn sibling_entrypoint_is_used_for_deleted_but_not_moved_tag() {
+fn entrypoint_of_sibling_pod_is_used_for_deleted_not_moved_tag() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let port = ReservedPort::new().unwrap();
     let empty_registry = || {

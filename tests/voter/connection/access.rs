@@ -31,19 +31,19 @@ async fn poll_election(voter: &Voter, election: &str) -> Reply {
 on_every_server! {
     async fn documented_permissions_allow_all_operations(version) {
         let options = version.options().line(format!("user quorate on >secret {ACL_RULES}"));
-        let mut rig = VoterFixture::with(options);
-        rig.voter = Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@")));
+        let mut fixture = VoterFixture::with(options);
+        fixture.voter = Voter::new(settings(&fixture.server.url().replace("://", "://quorate:secret@")));
         let (sender, mut notifications) = mpsc::channel(1);
-        rig.voter.listen(&rig.scope, sender);
-        rig.join(100).await;
-        rig.grant_and_observe(1).await;
-        assert_eq!(rig.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 });
-        assert_eq!(rig.release(1).await, VoterResponse::Released);
-        rig.redis(&["SET", rig.scope.lease_key(), "quorate:stale"]);
-        rig.observe().await;
-        assert_eq!(rig.redis(&["EXISTS", rig.scope.lease_key()]), "0");
+        fixture.voter.listen(&fixture.scope, sender);
+        fixture.join(100).await;
+        fixture.grant_and_observe(1).await;
+        assert_eq!(fixture.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 });
+        assert_eq!(fixture.release(1).await, VoterResponse::Released);
+        fixture.redis(&["SET", fixture.scope.lease_key(), "quorate:stale"]);
+        fixture.observe().await;
+        assert_eq!(fixture.redis(&["EXISTS", fixture.scope.lease_key()]), "0");
         tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().unwrap();
-        assert_eq!(rig.voter.warnings(&rig.scope), Warnings::default());
+        assert_eq!(fixture.voter.warnings(&fixture.scope), Warnings::default());
     }
 }
 

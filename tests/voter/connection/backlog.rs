@@ -16,15 +16,17 @@ const BACKLOG: u128 = 5000;
 #[tokio::test]
 #[ignore = "slow"]
 async fn backlog_prioritizes_renewals_without_timeouts_or_reordered_releases() {
-    let rig = VoterFixture::joined(Version::Redis70).await;
-    let term = rig.grant_and_observe(1).await.term;
-    let seen = rig.observe().await.seen;
-    let forwarder = Forwarder::slow(rig.server.port(), ONE_WAY);
+    let fixture = VoterFixture::joined(Version::Redis70).await;
+    let term = fixture.grant_and_observe(1).await.term;
+    let seen = fixture.observe().await.seen;
+    let forwarder = Forwarder::slow(fixture.server.port(), ONE_WAY);
     let voter = Voter::new(settings(&forwarder.url()));
     assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     let free = quorate_proto::RecordVersion { version: 0, holder: None, released: true, ..seen };
     let send_request = async |election: String, operation: Operation| {
-        voter.send_request(&rig.scope.for_election(&election), &operation.into(), HOLDER_JSON, TIMEOUT).await
+        voter
+            .send_request(&fixture.scope.for_election(&election), &operation.into(), HOLDER_JSON, TIMEOUT)
+            .await
     };
     let last = BACKLOG + 1;
     let grants = (2..=last).map(|ballot| (format!("n{ballot}"), grant(ballot, GrantTerm::Free(term), free)));
@@ -40,13 +42,13 @@ async fn backlog_prioritizes_renewals_without_timeouts_or_reordered_releases() {
     assert!(renewed.received.is_before(granted.received));
     assert!(matches!(granted.response, VoterResponse::Granted { .. }), "{granted:?}");
     assert_eq!(released.response, VoterResponse::Released);
-    assert_eq!(rig.redis(&["EXISTS", rig.scope.for_election(&format!("n{last}")).lease_key()]), "0");
+    assert_eq!(fixture.redis(&["EXISTS", fixture.scope.for_election(&format!("n{last}")).lease_key()]), "0");
 }
 
 #[tokio::test]
 async fn local_send_delay_does_not_count_toward_timeout() {
-    let rig = VoterFixture::joined(Version::Redis70).await;
-    let forwarder = Forwarder::slow(rig.server.port(), ONE_WAY);
+    let fixture = VoterFixture::joined(Version::Redis70).await;
+    let forwarder = Forwarder::slow(fixture.server.port(), ONE_WAY);
     let voter = Voter::new(settings(&forwarder.url()));
     assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     for count in [3, 300] {

@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::os::unix::net::UnixStream;
 
-use quorate_local_redis::{LocalError, LocalServer, RestartData};
+use quorate_local_redis::{LocalServer, LocalServerError, RestartData};
 use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
 use quorate_testkit::{TEST_TIMEOUT, eventually, settings, start};
@@ -51,7 +51,7 @@ on_every_server! {
         busy(&voter, &["UNKILLABLE", "SHUTDOWN NOSAVE", "start the server again"]).await;
         // It ends without a reply.
         let _ = server.command(&["SHUTDOWN", "NOSAVE"]);
-        eventually("it has ended", || matches!(server.command(&["PING"]), Err(LocalError::System { .. }))).await;
+        eventually("it has ended", || matches!(server.command(&["PING"]), Err(LocalServerError::System { .. }))).await;
         server.restart(RestartData::Empty).unwrap();
         // On the connection that the server closed.
         poll_voter(&voter, TEST_TIMEOUT).await;

@@ -78,20 +78,20 @@ on_every_server! {
 
 on_every_server! {
     async fn timed_out_subscription_is_retried(version) {
-        let rig = VoterFixture::joined(version).await;
+        let fixture = VoterFixture::joined(version).await;
         // A caller waits for a subscription for twice as long as this.
-        let voter = Voter::new(settings(&rig.server.url()));
+        let voter = Voter::new(settings(&fixture.server.url()));
         repeat_until("an answer", async || is_observation(&poll_voter(&voter, SHORT_TIMEOUT * 5).await)).await;
-        rig.server.suspend().unwrap();
+        fixture.server.suspend().unwrap();
         let (sender, mut notifications) = mpsc::channel(1);
-        let subscribing = voter.listen(&rig.scope, sender).unwrap();
+        let subscribing = voter.listen(&fixture.scope, sender).unwrap();
         tokio::time::timeout(TEST_TIMEOUT, subscribing).await.unwrap();
-        assert_eq!(voter.warnings(&rig.scope).subscription.unwrap().kind, VoterErrorKind::Timeout);
-        rig.server.resume().unwrap();
+        assert_eq!(voter.warnings(&fixture.scope).subscription.unwrap().kind, VoterErrorKind::Timeout);
+        fixture.server.resume().unwrap();
         assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
-        eventually("it is subscribed", || voter.warnings(&rig.scope).subscription.is_none()).await;
-        rig.grant_and_observe(1).await;
-        assert_eq!(rig.release(1).await, VoterResponse::Released);
+        eventually("it is subscribed", || voter.warnings(&fixture.scope).subscription.is_none()).await;
+        fixture.grant_and_observe(1).await;
+        assert_eq!(fixture.release(1).await, VoterResponse::Released);
         assert!(tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().is_some());
     }
 }
@@ -119,58 +119,58 @@ on_every_server! {
 
 on_every_server! {
     async fn release_notifications_survive_reconnect(version) {
-        let mut rig = VoterFixture::joined(version).await;
+        let mut fixture = VoterFixture::joined(version).await;
         let (sender, mut notifications) = mpsc::channel(4);
-        rig.voter.listen(&rig.scope, sender.clone());
+        fixture.voter.listen(&fixture.scope, sender.clone());
         for round in 0..3 {
             eventually("the channel has a subscriber", || {
-                rig.redis(&["PUBSUB", "NUMSUB", rig.scope.notification_channel()]).ends_with('1')
+                fixture.redis(&["PUBSUB", "NUMSUB", fixture.scope.notification_channel()]).ends_with('1')
             }).await;
-            rig.grant_and_observe(round).await;
-            assert_eq!(rig.release(round).await, VoterResponse::Released);
+            fixture.grant_and_observe(round).await;
+            assert_eq!(fixture.release(round).await, VoterResponse::Released);
             let notification = tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().unwrap();
             assert_eq!((&*notification.election, &*notification.voter), ("orders", "a"));
             assert!(notifications.try_recv().is_err(), "told once");
             if round == 0 {
-                rig.redis(&["CLIENT", "KILL", "TYPE", "normal"]);
-                rig.redis(&["CLIENT", "KILL", "TYPE", "pubsub"]);
+                fixture.redis(&["CLIENT", "KILL", "TYPE", "normal"]);
+                fixture.redis(&["CLIENT", "KILL", "TYPE", "pubsub"]);
             } else {
-                rig.server.restart(RestartData::Empty).unwrap();
+                fixture.server.restart(RestartData::Empty).unwrap();
             }
-            await_connection_closed(&rig.server).await;
+            await_connection_closed(&fixture.server).await;
             if round == 0 {
-                rig.observe().await;
+                fixture.observe().await;
             } else {
-                rig.join(100).await;
+                fixture.join(100).await;
             }
         }
         let (tell_another, mut notifications_of_another) = mpsc::channel(4);
-        rig.voter.listen(&rig.scope, tell_another.clone());
-        rig.voter.stop_listening(&rig.scope, &sender);
-        rig.grant_and_observe(3).await;
-        assert_eq!(rig.release(3).await, VoterResponse::Released);
+        fixture.voter.listen(&fixture.scope, tell_another.clone());
+        fixture.voter.stop_listening(&fixture.scope, &sender);
+        fixture.grant_and_observe(3).await;
+        assert_eq!(fixture.release(3).await, VoterResponse::Released);
         let heard = tokio::time::timeout(TEST_TIMEOUT, notifications_of_another.recv()).await;
         assert!(heard.unwrap().is_some(), "candidates that share a voter are told each by itself");
         assert!(notifications.try_recv().is_err(), "who stopped listening hears nothing");
-        rig.voter.stop_listening(&rig.scope, &tell_another);
+        fixture.voter.stop_listening(&fixture.scope, &tell_another);
         eventually("nobody listens", || {
-            rig.redis(&["PUBSUB", "NUMSUB", rig.scope.notification_channel()]).ends_with('0')
+            fixture.redis(&["PUBSUB", "NUMSUB", fixture.scope.notification_channel()]).ends_with('0')
         }).await;
     }
 }
 
 on_every_server! {
     async fn full_notification_channel_does_not_block_requests(version) {
-        let rig = VoterFixture::joined(version).await;
+        let fixture = VoterFixture::joined(version).await;
         let (sender, mut notifications) = mpsc::channel(1);
-        rig.voter.listen(&rig.scope, sender);
+        fixture.voter.listen(&fixture.scope, sender);
         eventually("the channel has a subscriber", || {
-            rig.redis(&["PUBSUB", "NUMSUB", rig.scope.notification_channel()]).ends_with('1')
+            fixture.redis(&["PUBSUB", "NUMSUB", fixture.scope.notification_channel()]).ends_with('1')
         }).await;
         for _ in 0..100 {
-            rig.redis(&["PUBLISH", rig.scope.notification_channel(), "released"]);
+            fixture.redis(&["PUBLISH", fixture.scope.notification_channel(), "released"]);
         }
-        rig.observe().await;
+        fixture.observe().await;
         assert!(notifications.recv().await.is_some());
     }
 }

@@ -15,24 +15,24 @@ use super::{is_observation, poll_error, poll_error_kind, poll_voter};
 
 on_every_server! {
     async fn scripts_are_preloaded_and_reloaded_after_flush(version) {
-        let rig = VoterFixture::joined(version).await;
-        rig.grant_and_observe(1).await;
-        rig.confirm(1, 0).await;
-        rig.release(1).await;
-        let errors = || rig.redis(&["INFO", "errorstats"]);
+        let fixture = VoterFixture::joined(version).await;
+        fixture.grant_and_observe(1).await;
+        fixture.confirm(1, 0).await;
+        fixture.release(1).await;
+        let errors = || fixture.redis(&["INFO", "errorstats"]);
         assert!(!errors().contains("NOSCRIPT"), "each hash is that of its text");
-        rig.redis(&["SCRIPT", "FLUSH"]);
-        assert_eq!(rig.confirm(1, 0).await, VoterResponse::Lost);
+        fixture.redis(&["SCRIPT", "FLUSH"]);
+        assert_eq!(fixture.confirm(1, 0).await, VoterResponse::Lost);
         assert!(errors().contains("NOSCRIPT"));
     }
 }
 
 on_every_server! {
     async fn out_of_memory_server_votes_if_version_allows(version) {
-        let rig = VoterFixture::joined(version).await;
-        rig.redis(&["CONFIG", "SET", "maxmemory", "1"]);
-        let seen = rig.observe().await.seen;
-        let reply = rig.send_with_high_water(grant(1, GrantTerm::Proposed(0), seen), None).await;
+        let fixture = VoterFixture::joined(version).await;
+        fixture.redis(&["CONFIG", "SET", "maxmemory", "1"]);
+        let seen = fixture.observe().await.seen;
+        let reply = fixture.send_with_high_water(grant(1, GrantTerm::Proposed(0), seen), None).await;
         if version.supports_script_flags() {
             assert_eq!(reply.response, VoterResponse::Granted { term: 101, version: 1 });
         } else {
@@ -45,13 +45,13 @@ on_every_server! {
     async fn failed_save_is_reported_as_misconf(version) {
         let directory = tempfile::tempdir().unwrap();
         let options = version.options().line(format!("dir {}", directory.path().display())).line("save 3600 1000");
-        let rig = VoterFixture::with(options);
-        rig.join(100).await;
-        let seen = rig.observe().await.seen;
+        let fixture = VoterFixture::with(options);
+        fixture.join(100).await;
+        let seen = fixture.observe().await.seen;
         directory.close().unwrap();
-        rig.redis(&["BGSAVE"]);
-        eventually("saving failed", || rig.redis(&["INFO", "persistence"]).contains("last_bgsave_status:err")).await;
-        let reply = rig.send_with_high_water(grant(1, GrantTerm::Proposed(0), seen), None).await;
+        fixture.redis(&["BGSAVE"]);
+        eventually("saving failed", || fixture.redis(&["INFO", "persistence"]).contains("last_bgsave_status:err")).await;
+        let reply = fixture.send_with_high_water(grant(1, GrantTerm::Proposed(0), seen), None).await;
         assert_eq!((reply.response, reply.error.unwrap().kind), (VoterResponse::Silent, VoterErrorKind::Misconf));
     }
 }
@@ -113,14 +113,14 @@ on_every_server! {
 
 on_every_server! {
     async fn wrong_type_key_is_reported_and_preserved(version) {
-        let rig = VoterFixture::new(version);
-        for key in [rig.scope.memory_key(), rig.scope.record_key()] {
-            rig.redis(&["SET", key, "by hand"]);
-            let error = poll_error(&rig.voter).await;
+        let fixture = VoterFixture::new(version);
+        for key in [fixture.scope.memory_key(), fixture.scope.record_key()] {
+            fixture.redis(&["SET", key, "by hand"]);
+            let error = poll_error(&fixture.voter).await;
             assert_eq!(error.kind, VoterErrorKind::Malformed);
             assert!(error.to_string().contains("`quorate reset` removes it"), "{error}");
-            assert_eq!(rig.redis(&["GET", key]), "by hand");
-            rig.redis(&["DEL", key]);
+            assert_eq!(fixture.redis(&["GET", key]), "by hand");
+            fixture.redis(&["DEL", key]);
         }
     }
 }
@@ -164,10 +164,10 @@ async fn non_redis_server_is_reported() {
 
 on_every_server! {
     async fn min_replicas_error_is_reported(version) {
-        let rig = VoterFixture::joined(version).await;
-        let seen = rig.observe().await.seen;
-        rig.redis(&["CONFIG", "SET", "min-replicas-to-write", "1"]);
-        let reply = rig.send_with_high_water(grant(1, GrantTerm::Proposed(0), seen), None).await;
+        let fixture = VoterFixture::joined(version).await;
+        let seen = fixture.observe().await.seen;
+        fixture.redis(&["CONFIG", "SET", "min-replicas-to-write", "1"]);
+        let reply = fixture.send_with_high_water(grant(1, GrantTerm::Proposed(0), seen), None).await;
         if matches!(version, quorate_testkit::Version::Redis62) {
             assert!(reply.error.is_none(), "it wants replicas for commands, not for scripts");
         } else {

@@ -10,41 +10,41 @@ use quorate_testkit::{
 };
 
 /// The same fixture with a new connection through such an endpoint.
-fn sharded(rig: VoterFixture) -> VoterFixture {
-    let endpoint = ShardedEndpoint::to(rig.server.port(), Hashing::LastTag);
-    VoterFixture { voter: Voter::new(settings(&endpoint.url())), ..rig }
+fn sharded(fixture: VoterFixture) -> VoterFixture {
+    let endpoint = ShardedEndpoint::to(fixture.server.port(), Hashing::LastTag);
+    VoterFixture { voter: Voter::new(settings(&endpoint.url())), ..fixture }
 }
 
 on_every_server! {
     async fn sharding_keeps_records_and_switches_keys_for_all_clients(version) {
-        let rig = VoterFixture::joined(version).await;
-        let direct = rig.voter.clone();
-        let held = rig.grant_and_observe(1).await;
-        rig.redis(&["DEL", rig.scope.lease_key()]);
-        let rig = sharded(rig);
-        assert_eq!(rig.observe().await.seen, held.seen);
-        assert_eq!(rig.field(":format"), "2", "a read-only poll changes nothing");
-        assert_eq!(rig.propose(2).await.seen, held.seen);
-        assert_eq!(rig.field(":format"), "2-sharded");
+        let fixture = VoterFixture::joined(version).await;
+        let direct = fixture.voter.clone();
+        let held = fixture.grant_and_observe(1).await;
+        fixture.redis(&["DEL", fixture.scope.lease_key()]);
+        let fixture = sharded(fixture);
+        assert_eq!(fixture.observe().await.seen, held.seen);
+        assert_eq!(fixture.field(":format"), "2", "a read-only poll changes nothing");
+        assert_eq!(fixture.propose(2).await.seen, held.seen);
+        assert_eq!(fixture.field(":format"), "2-sharded");
 
-        let rig = VoterFixture { voter: direct, ..rig };
-        rig.confirm(1, held.term).await;
-        assert_eq!(rig.redis(&["KEYS", "*:lease"]), "quorate:{quorate:memory}:(orders):lease");
-        let operator = Voter::new(settings(&rig.server.url()));
-        let survey = operator.admin(&rig.scope, TEST_TIMEOUT).survey_all().await.unwrap();
-        operator.admin(&rig.scope, TEST_TIMEOUT).remove(survey.fingerprint()).await.unwrap();
-        assert_eq!(rig.redis(&["KEYS", "*"]), "");
+        let fixture = VoterFixture { voter: direct, ..fixture };
+        fixture.confirm(1, held.term).await;
+        assert_eq!(fixture.redis(&["KEYS", "*:lease"]), "quorate:{quorate:memory}:(orders):lease");
+        let operator = Voter::new(settings(&fixture.server.url()));
+        let survey = operator.admin(&fixture.scope, TEST_TIMEOUT).survey_all().await.unwrap();
+        operator.admin(&fixture.scope, TEST_TIMEOUT).remove(survey.fingerprint()).await.unwrap();
+        assert_eq!(fixture.redis(&["KEYS", "*"]), "");
     }
 }
 
 #[tokio::test]
-async fn notes_survive_switch_to_sharded_database() {
-    let rig = VoterFixture::new(Version::Redis70);
-    let kinds = [NotesScope::Prefix, NotesScope::Election].map(|about| rig.scope.notes(about, "wishes"));
+async fn stored_metadata_survives_switch_to_sharded_database() {
+    let fixture = VoterFixture::new(Version::Redis70);
+    let kinds = [NotesScope::Prefix, NotesScope::Election].map(|about| fixture.scope.notes(about, "wishes"));
     let note = |name: &str| [Note { name: name.into(), text: "text".into(), left: Duration::from_hours(1) }];
-    rig.voter.notes(&kinds[1..], &note("before"), TEST_TIMEOUT).await.unwrap();
-    let rig = sharded(rig);
-    let read = rig.voter.notes(&kinds, &note("after"), TEST_TIMEOUT).await.unwrap();
+    fixture.voter.notes(&kinds[1..], &note("before"), TEST_TIMEOUT).await.unwrap();
+    let fixture = sharded(fixture);
+    let read = fixture.voter.notes(&kinds, &note("after"), TEST_TIMEOUT).await.unwrap();
     let names: Vec<Vec<_>> = read.iter().map(|notes| notes.iter().map(|note| &note.name).collect()).collect();
     assert_eq!(names, [["after"], ["before"]]);
 }
@@ -52,9 +52,10 @@ async fn notes_survive_switch_to_sharded_database() {
 /// The statistics are those of one shard, and the memory's slot may have been at another.
 #[tokio::test]
 async fn sharded_server_never_counts_as_unused() {
-    let rig = sharded(VoterFixture::new(Version::Redis70));
-    let seen = high_water_at(rig.propose(1).await.memory.instance, 0);
+    let fixture = sharded(VoterFixture::new(Version::Redis70));
+    let seen = high_water_at(fixture.propose(1).await.memory.instance, 0);
     let options = PollOptions { checks_server_unused: true, ..PollOptions::default() };
-    let reply = rig.send_with_high_water(Operation::Observe { proposal: Some(1), options }, Some(seen)).await;
+    let reply =
+        fixture.send_with_high_water(Operation::Observe { proposal: Some(1), options }, Some(seen)).await;
     assert_eq!(observation(reply.response).server_use, Some(ServerUse::Used));
 }

@@ -153,14 +153,14 @@ async fn dead_connection_is_replaced_despite_pending_requests() {
 
 /// How many of a flood of polls were answered before one later request.
 async fn responses_before(operation: Operation, timeout: Duration) -> usize {
-    let rig = VoterFixture::joined(Version::Redis70).await;
-    let address = Forwarder::slow(rig.server.port(), DISTANT_DELAY);
+    let fixture = VoterFixture::joined(Version::Redis70).await;
+    let address = Forwarder::slow(fixture.server.port(), DISTANT_DELAY);
     let voter = Voter::new(settings(&address.url()));
     assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     let request = VoterRequest { operation, high_water: None, sent: None, list: None };
     let flood = tokio::task::unconstrained(join_all((0..FLOOD).map(|_| poll_voter(&voter, ENDLESS_TIMEOUT))));
     let (polls, one) =
-        tokio::join!(biased; flood, voter.send_request(&rig.scope, &request, HOLDER_JSON, timeout));
+        tokio::join!(biased; flood, voter.send_request(&fixture.scope, &request, HOLDER_JSON, timeout));
     assert_ne!(one.response, VoterResponse::Silent, "{:?}", one.error);
     assert!(polls.iter().all(is_observation));
     polls.iter().filter(|poll| poll.received.is_before(one.received)).count()

@@ -66,7 +66,7 @@ impl ServerAndModel {
                 5..=13 | 93.. => self.raise_and_grant(step).await,
                 _ => self.run_step(step).await,
             }
-            let stored = self.rig.redis(&["HGET", self.scopes[0].memory_key(), ":voters"]);
+            let stored = self.fixture.redis(&["HGET", self.scopes[0].memory_key(), ":voters"]);
             assert_eq!(stored, self.model.electorate().unwrap_or_default(), "after {step:?} of {caller:?}");
             if stored == value {
                 usual = caller;

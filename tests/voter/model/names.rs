@@ -23,7 +23,7 @@ impl ServerAndModel {
     async fn claim(&mut self, step: Step) {
         self.wall_clock.step(WALL_STEPS[usize::from(step.choice) % WALL_STEPS.len()] * 1_000_000);
         let before = self.name;
-        let stored = self.rig.field(":voter");
+        let stored = self.fixture.field(":voter");
         self.set_voter_name(if stored == "a" { "b" } else { "a" });
         let claim = Some(VoterRenameRequest { ttl: TTL });
         let options = PollOptions { claim, ..PollOptions::default() };

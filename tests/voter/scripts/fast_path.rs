@@ -13,9 +13,9 @@ fn fast_path_only_script() -> String {
 
 on_every_server! {
     async fn common_lease_operations_use_fast_path(version) {
-        let rig = VoterFixture::joined(version).await;
-        rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000"]);
-        let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
+        let fixture = VoterFixture::joined(version).await;
+        fixture.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000"]);
+        let memory = |field: &str| fixture.redis(&["HGET", "quorate:memory", field]);
         let script = fast_path_only_script();
         let [instance, voters, voter] = [":instance", ":voters", ":voter"].map(memory);
         let words = |kind: &'static str| {
@@ -23,7 +23,7 @@ on_every_server! {
             let info = [&voters, &voter, "0", "a,b,c", kind, "new", ":rest:7", "", "", "00000000000000aa,00000000001000,00000000001000"];
             [&["EVAL", &script, "3"], &keys[..], &info].concat()
         };
-        let send_request = |kind, own: &[&str]| rig.redis(&[&words(kind)[..], own].concat());
+        let send_request = |kind, own: &[&str]| fixture.redis(&[&words(kind)[..], own].concat());
         let mut seen = "0".to_owned();
         // For a name whose group has never had one, and after another one.
         for (digit, mode) in [("1", "released"), ("2", "released"), ("3", "adopt")] {
@@ -40,28 +40,28 @@ on_every_server! {
         }
         // Else this would show nothing: a ballot that holds nothing is a matter of the rules.
         let unusual = [&words("confirm")[..], &["quorate:4", "1", "10000"]].concat();
-        assert!(rig.server.command(&unusual).unwrap_err().to_string().contains("the rules were asked"));
+        assert!(fixture.server.command(&unusual).unwrap_err().to_string().contains("the rules were asked"));
     }
 }
 
 on_every_server! {
     async fn undeletable_record_keeps_version_reported_in_batch(version) {
-        let rig = VoterFixture::joined(version).await;
-        rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000", ":highest", "1000"]);
-        let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
+        let fixture = VoterFixture::joined(version).await;
+        fixture.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000", ":highest", "1000"]);
+        let memory = |field: &str| fixture.redis(&["HGET", "quorate:memory", field]);
         let script = fast_path_only_script();
         let [voters, voter] = [":voters", ":voter"].map(memory);
         let ballot = format!("quorate:{}", "1".repeat(32));
         let held = format!("1 0 5 10000 {ballot} who");
-        rig.redis(&["HSET", "quorate:memory", "=x", &held, "=y", &held]);
-        rig.redis(&["ACL", "SETUSER", "default", "-hdel"]);
+        fixture.redis(&["HSET", "quorate:memory", "=x", &held, "=y", &held]);
+        fixture.redis(&["ACL", "SETUSER", "default", "-hdel"]);
         let mut words: Vec<&str> = vec!["EVAL", script.as_str(), "5", "quorate:memory"];
         words.extend(["quorate:{x}:record", "quorate:{x}:lease", "quorate:{y}:record", "quorate:{y}:lease"]);
         words.extend([voters.as_str(), voter.as_str(), "0", "a,b,c"]);
         for name in ["x", "y"] {
             words.extend(["release", name, ":rest:7", "", "", "", ballot.as_str(), "quorate:{x}:hint"]);
         }
-        rig.redis(&words);
+        fixture.redis(&words);
         // A poll of the first name at the end of that batch would have shown the group's.
         for field in [":rest:7", "=x", "=y"] {
             assert!(memory(field).starts_with("3 1 5 "), "{field}: {}", memory(field));
@@ -71,8 +71,8 @@ on_every_server! {
 
 on_real_and_simulated! {
     async fn abbreviated_instance_still_detects_rollback(version) {
-        let rig = VoterFixture::joined(version).await;
-        let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
+        let fixture = VoterFixture::joined(version).await;
+        let memory = |field: &str| fixture.redis(&["HGET", "quorate:memory", field]);
         let [instance, voters, voter] = [":instance", ":voters", ":voter"].map(memory);
         let ballot = format!("quorate:{}", "1".repeat(32));
         let mut words = vec!["EVAL", quorate_redis::operations_script(), "5", "quorate:memory"];
@@ -81,6 +81,6 @@ on_real_and_simulated! {
         for (name, seen_instance, seen_version) in [("x", instance.as_str(), "0"), ("y", "=", "9")] {
             words.extend(["confirm", name, ":rest:7", seen_instance, seen_version, "", ballot.as_str(), "1", "10000"]);
         }
-        assert_eq!(rig.redis(&words), "lost\namnesia");
+        assert_eq!(fixture.redis(&words), "lost\namnesia");
     }
 }

@@ -17,7 +17,7 @@ use quorate_testkit::{
 const HOUR_US: i64 = 3_600_000_000;
 
 struct SteppedClockFixture {
-    rig: VoterFixture,
+    fixture: VoterFixture,
     wall_clock: WallClock,
 }
 
@@ -25,7 +25,9 @@ impl SteppedClockFixture {
     fn new(version: Version) -> Self {
         let wall_clock = WallClock::new();
         Self {
-            rig: VoterFixture::with(quorate_testkit::server_options(wall_clock.program(&version.binary()))),
+            fixture: VoterFixture::with(quorate_testkit::server_options(
+                wall_clock.program(&version.binary()),
+            )),
             wall_clock,
         }
     }
@@ -56,7 +58,7 @@ impl SteppedClockFixture {
             list: None,
         };
         let reply = self
-            .rig
+            .fixture
             .voter
             .send_request(&Scope::new("quorate", election, NAMES, "a"), &request, HOLDER_JSON, TEST_TIMEOUT)
             .await;
@@ -80,8 +82,8 @@ impl SteppedClockFixture {
     }
 
     fn count_fields(&self, prefix: char) -> usize {
-        self.rig
-            .redis(&["HKEYS", self.rig.scope.memory_key()])
+        self.fixture
+            .redis(&["HKEYS", self.fixture.scope.memory_key()])
             .lines()
             .filter(|field| field.starts_with(prefix))
             .count()
@@ -91,7 +93,7 @@ impl SteppedClockFixture {
 on_real_and_simulated! {
     async fn holder_mark_is_per_host_and_monotonic(version) {
         let mut test = SteppedClockFixture::new(version);
-        let seen = test.rig.join(100).await.seen;
+        let seen = test.fixture.join(100).await.seen;
         test.send_request((1, 100), grant(1, GrantTerm::Proposed(0), seen), None).await;
         let confirm = Operation::Confirm { ballot: Ballot(1), term: 101, ttl: TTL };
         for second in [110, 105] {
@@ -101,10 +103,10 @@ on_real_and_simulated! {
         test.wall_clock.step(HOUR_US);
         assert_eq!((test.proven_unchanged_ms((1, 130)).await, test.proven_unchanged_ms((2, 130)).await), (Some(19_999), None));
         // A renewal without clocks may have been sent at any time.
-        test.rig.confirm(1, 101).await;
+        test.fixture.confirm(1, 101).await;
         test.send_request((1, 111), confirm, None).await;
         assert_eq!(test.proven_unchanged_ms((1, 130)).await, None);
-        test.rig.release(1).await;
+        test.fixture.release(1).await;
         assert_eq!((test.count_fields('='), test.count_fields('~')), (0, 0));
     }
 }
@@ -112,8 +114,8 @@ on_real_and_simulated! {
 on_real_and_simulated! {
     async fn observer_mark_lasts_until_renewal_and_keeps_version(version) {
         let mut test = SteppedClockFixture::new(version);
-        test.rig.join(100).await;
-        let seen = test.rig.grant_and_observe(1).await.seen;
+        test.fixture.join(100).await;
+        let seen = test.fixture.grant_and_observe(1).await.seen;
         let watched = Some(Duration::from_secs(3));
         for host in 1..=17 {
             assert_eq!(test.poll((host, 100), Some(seen), watched).await.seen, seen);
@@ -125,7 +127,7 @@ on_real_and_simulated! {
         test.poll((16, 108), Some(seen), watched).await;
         assert!(test.proven_unchanged_ms((16, 108)).await.is_some() && test.proven_unchanged_ms((1, 108)).await.is_none(), "the oldest has had its time");
 
-        test.rig.confirm(1, 101).await;
+        test.fixture.confirm(1, 101).await;
         test.poll((2, 200), Some(seen), watched).await;
         assert_eq!(test.proven_unchanged_ms((2, 300)).await, None);
     }
@@ -140,40 +142,40 @@ on_real_and_simulated! {
         assert_eq!(test.poll((2, 500), None, None).await.memory.age, Duration::ZERO);
         let memory = test.poll((1, 130), None, None).await.memory;
         assert_eq!((memory.age.as_millis(), memory.waited), (29_999, Duration::ZERO));
-        assert_eq!(test.rig.observe().await.memory.age, memory.age, "for everybody from now on");
+        assert_eq!(test.fixture.observe().await.memory.age, memory.age, "for everybody from now on");
     }
 }
 
 on_real_and_simulated! {
     async fn grant_refused_by_group_version_pins_record(version) {
         let test = SteppedClockFixture::new(version);
-        let seen = test.rig.join(100).await.seen;
+        let seen = test.fixture.join(100).await.seen;
         let group = format!(":rest:{:03x}", quorate_proto::hash_bucket_of("orders"));
         let release_another = |version: u64| {
-            test.rig.redis(&["HSET", test.rig.scope.memory_key(), &group, &format!("{version} 1 700 10000 - ")]);
+            test.fixture.redis(&["HSET", test.fixture.scope.memory_key(), &group, &format!("{version} 1 700 10000 - ")]);
         };
         release_another(5);
         let refused = test.send_request((1, 100), grant(1, GrantTerm::Proposed(0), seen), None).await;
         assert_eq!(refused, VoterResponse::Refused(Refusal::Changed));
-        let pinned = test.rig.observe().await;
+        let pinned = test.fixture.observe().await;
         assert_eq!((pinned.location, pinned.seen.released), (RecordLocation::Memory, true));
         release_another(6);
         let blank = RecordVersion { version: 0, ..seen };
         test.send_request_for("clears up", (1, 100), grant(31, GrantTerm::Proposed(0), blank), None).await;
-        assert_eq!(test.rig.grant(2, 0, pinned.seen).await, VoterResponse::Granted { term: 701, version: 6 });
+        assert_eq!(test.fixture.grant(2, 0, pinned.seen).await, VoterResponse::Granted { term: 701, version: 6 });
     }
 }
 
 on_real_and_simulated! {
     async fn pinned_record_stays_until_grant_is_confirmed(version) {
         let test = SteppedClockFixture::new(version);
-        let seen = test.rig.join(100).await.seen;
+        let seen = test.fixture.join(100).await.seen;
         let release = |ballot| test.send_request((1, 100), Operation::Release { ballot: Ballot(ballot) }, None);
         test.send_request((1, 100), grant(1, GrantTerm::Proposed(0), RecordVersion { version: 7, ..seen }), None).await;
         release(1).await;
         assert_eq!(test.count_fields('='), 1, "after the release of a ballot that was refused");
         for (ballot, records) in [(2, 1), (3, 0)] {
-            let taking = grant(ballot, GrantTerm::Proposed(0), test.rig.observe().await.seen);
+            let taking = grant(ballot, GrantTerm::Proposed(0), test.fixture.observe().await.seen);
             assert!(matches!(test.send_request((1, 100), taking, None).await, VoterResponse::Granted { .. }));
             if records == 0 {
                 test.send_request((1, 100), Operation::Confirm { ballot: Ballot(ballot), term: 1, ttl: TTL }, None).await;
@@ -188,9 +190,9 @@ on_real_and_simulated! {
     #[ignore = "slow"]
     async fn crash_loop_leaves_bounded_number_of_records(version) {
         let mut test = SteppedClockFixture::new(version);
-        let instance = test.rig.join(100).await.memory.instance;
+        let instance = test.fixture.join(100).await.memory.instance;
         for number in 0..1500 {
-            let removals = test.rig.field(":removals").parse().unwrap_or(0);
+            let removals = test.fixture.field(":removals").parse().unwrap_or(0);
             let free = RecordVersion { instance, holder: None, version: removals, released: true };
             let taking = grant(u128::from(number), GrantTerm::Free(0), free);
             let response = test.send_request_for(&format!("job-{number}"), (1, 100 + number), taking, None).await;
@@ -205,28 +207,28 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn assumed_max_ttl_drops_to_holder_ttl_after_wait(version) {
-        let rig = VoterFixture::new(version);
-        let seen = rig.propose(1).await.seen;
+        let fixture = VoterFixture::new(version);
+        let seen = fixture.propose(1).await.seen;
         let join = |floor, waited, add| {
             Operation::Join { instance: seen.instance, floor, add, waited, ttl: MAX_TTL, unused_for: Duration::ZERO }
         };
-        rig.send_request(join(Some(100), Duration::ZERO, MAX_TTL)).await;
-        rig.grant_and_observe(1).await;
-        assert_eq!(rig.observe().await.memory.longest_ttl, MAX_TTL);
-        rig.send_request(join(None, MAX_TTL, TTL)).await;
-        assert_eq!(rig.observe().await.memory.longest_ttl, TTL);
+        fixture.send_request(join(Some(100), Duration::ZERO, MAX_TTL)).await;
+        fixture.grant_and_observe(1).await;
+        assert_eq!(fixture.observe().await.memory.longest_ttl, MAX_TTL);
+        fixture.send_request(join(None, MAX_TTL, TTL)).await;
+        assert_eq!(fixture.observe().await.memory.longest_ttl, TTL);
     }
 }
 
 on_real_and_simulated! {
     async fn only_proposed_terms_are_capped_by_server_clock(version) {
-        let rig = VoterFixture::joined(version).await;
+        let fixture = VoterFixture::joined(version).await;
         let far = 4_000_000_000_000;
-        let VoterResponse::Granted { term, .. } = rig.grant(1, far, rig.observe().await.seen).await else { panic!("refused") };
-        assert!(term <= rig.observe().await.time_us / 1000 + 500, "{term}");
-        assert_eq!(rig.confirm(1, far).await, VoterResponse::Confirmed { term: far });
-        rig.release(1).await;
-        let adopted = rig.send_request(grant(2, GrantTerm::Adopt(2 * far), rig.observe().await.seen)).await;
+        let VoterResponse::Granted { term, .. } = fixture.grant(1, far, fixture.observe().await.seen).await else { panic!("refused") };
+        assert!(term <= fixture.observe().await.time_us / 1000 + 500, "{term}");
+        assert_eq!(fixture.confirm(1, far).await, VoterResponse::Confirmed { term: far });
+        fixture.release(1).await;
+        let adopted = fixture.send_request(grant(2, GrantTerm::Adopt(2 * far), fixture.observe().await.seen)).await;
         assert!(matches!(adopted, VoterResponse::Granted { term, .. } if term == 2 * far));
     }
 }

@@ -13,28 +13,28 @@ const PERIOD_US: u64 = 11_000_000;
 const LONG_AGO_US: u64 = 700_000_000;
 
 /// Moves the server's time in one word of a field back.
-fn backdate(rig: &VoterFixture, field: &str, word: usize, by_us: u64) {
-    let mut words: Vec<_> = rig.field(field).split(' ').map(str::to_owned).collect();
+fn backdate(fixture: &VoterFixture, field: &str, word: usize, by_us: u64) {
+    let mut words: Vec<_> = fixture.field(field).split(' ').map(str::to_owned).collect();
     if let Ok(time_us) = words[word].parse::<u64>() {
         words[word] = (time_us - by_us).to_string();
-        rig.redis(&["HSET", MEMORY, field, &words.join(" ")]);
+        fixture.redis(&["HSET", MEMORY, field, &words.join(" ")]);
     }
 }
 
 /// A period passes. Returns whether the voter then answers a claim for the name `b`.
-async fn is_renamed(rig: &VoterFixture, scope: &Scope) -> bool {
-    backdate(rig, ":idle", 0, PERIOD_US);
+async fn is_renamed(fixture: &VoterFixture, scope: &Scope) -> bool {
+    backdate(fixture, ":idle", 0, PERIOD_US);
     let options = PollOptions { claim: Some(VoterRenameRequest { ttl: TTL }), ..PollOptions::default() };
     let poll = Operation::Observe { proposal: Some(7), options };
-    let reply = rig.voter.send_request(&scope.at("b"), &poll.into(), HOLDER_JSON, TEST_TIMEOUT).await;
+    let reply = fixture.voter.send_request(&scope.at("b"), &poll.into(), HOLDER_JSON, TEST_TIMEOUT).await;
     assert_ne!(reply.response, VoterResponse::Silent, "{:?}", reply.error);
     matches!(reply.response, VoterResponse::Observed(_))
 }
 
 /// How many claims it takes, if up to four are enough.
-async fn claims_needed(rig: &VoterFixture, scope: &Scope) -> Option<u32> {
+async fn claims_needed(fixture: &VoterFixture, scope: &Scope) -> Option<u32> {
     for claims in 1..=4 {
-        if is_renamed(rig, scope).await {
+        if is_renamed(fixture, scope).await {
             return Some(claims);
         }
     }
@@ -43,30 +43,30 @@ async fn claims_needed(rig: &VoterFixture, scope: &Scope) -> Option<u32> {
 
 on_real_and_simulated! {
     async fn idle_voter_is_renamed_and_keeps_list_and_term(version) {
-        let rig = VoterFixture::joined(version).await;
-        let term = rig.grant_and_observe(1).await.term.to_string();
-        assert_eq!(claims_needed(&rig, &rig.scope).await, Some(3));
-        let fields = [":voter", ":voters", ":highest", ":told", ":floor", "=orders", ":idle"].map(|name| rig.field(name));
+        let fixture = VoterFixture::joined(version).await;
+        let term = fixture.grant_and_observe(1).await.term.to_string();
+        assert_eq!(claims_needed(&fixture, &fixture.scope).await, Some(3));
+        let fields = [":voter", ":voters", ":highest", ":told", ":floor", "=orders", ":idle"].map(|name| fixture.field(name));
         assert_eq!(fields, ["b", "1 a,b,c", &term, "10000", "", "", ""]);
-        assert_eq!(rig.lease(), "");
+        assert_eq!(fixture.lease(), "");
     }
 }
 
 on_every_server! {
     async fn active_voter_is_not_renamed(version) {
-        let rig = VoterFixture::joined(version).await;
-        let term = rig.grant_and_observe(1).await.term;
+        let fixture = VoterFixture::joined(version).await;
+        let term = fixture.grant_and_observe(1).await.term;
         for _ in 0..4 {
-            assert!(!is_renamed(&rig, &rig.scope).await);
-            assert_eq!(rig.confirm(1, term).await, VoterResponse::Confirmed { term });
+            assert!(!is_renamed(&fixture, &fixture.scope).await);
+            assert_eq!(fixture.confirm(1, term).await, VoterResponse::Confirmed { term });
         }
         for _ in 0..4 {
-            rig.propose(1).await;
-            assert!(!is_renamed(&rig, &rig.scope).await);
+            fixture.propose(1).await;
+            assert!(!is_renamed(&fixture, &fixture.scope).await);
         }
         // Without this right renewals could go unnoticed.
-        rig.redis(&["ACL", "SETUSER", "default", "-hscan"]);
-        assert_eq!(claims_needed(&rig, &rig.scope).await, None);
+        fixture.redis(&["ACL", "SETUSER", "default", "-hscan"]);
+        assert_eq!(claims_needed(&fixture, &fixture.scope).await, None);
     }
 }
 
@@ -83,32 +83,32 @@ fn scope_with_hosts(hosts: [&str; 3]) -> Scope {
 const HOSTS: [&str; 3] = ["one", "two", "three"];
 
 async fn joined_at_hosts(version: Version) -> VoterFixture {
-    let rig = VoterFixture { scope: scope_with_hosts(HOSTS), ..VoterFixture::new(version) };
-    rig.join(100).await;
-    rig
+    let fixture = VoterFixture { scope: scope_with_hosts(HOSTS), ..VoterFixture::new(version) };
+    fixture.join(100).await;
+    fixture
 }
 
 on_real_and_simulated! {
     async fn renaming_requires_matching_stored_address(version) {
-        let rig = joined_at_hosts(version).await;
-        let before = rig.dump_state();
+        let fixture = joined_at_hosts(version).await;
+        let before = fixture.dump_state();
         for swapped in [["two", "one", "three"], ["two.example", "one.example", "three.example"]] {
-            assert_eq!(claims_needed(&rig, &scope_with_hosts(swapped)).await, None);
+            assert_eq!(claims_needed(&fixture, &scope_with_hosts(swapped)).await, None);
         }
-        assert_eq!(rig.dump_state(), before);
-        assert_eq!(claims_needed(&rig, &rig.scope).await, Some(3));
-        assert_eq!(rig.field(":address"), "");
+        assert_eq!(fixture.dump_state(), before);
+        assert_eq!(claims_needed(&fixture, &fixture.scope).await, Some(3));
+        assert_eq!(fixture.field(":address"), "");
     }
 }
 
 on_real_and_simulated! {
     async fn renaming_old_voter_requires_address_and_long_idle_time(version) {
-        let rig = joined_at_hosts(version).await;
-        backdate(&rig, ":instance", 1, LONG_AGO_US);
-        assert_eq!(claims_needed(&rig, &rig.scope).await, None);
+        let fixture = joined_at_hosts(version).await;
+        backdate(&fixture, ":instance", 1, LONG_AGO_US);
+        assert_eq!(claims_needed(&fixture, &fixture.scope).await, None);
         for is_last in [false, true] {
-            backdate(&rig, ":idle", 0, LONG_AGO_US);
-            assert_eq!(is_renamed(&rig, &rig.scope).await, is_last);
+            backdate(&fixture, ":idle", 0, LONG_AGO_US);
+            assert_eq!(is_renamed(&fixture, &fixture.scope).await, is_last);
         }
 
         let without_address = VoterFixture::joined(version).await;

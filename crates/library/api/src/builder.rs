@@ -14,7 +14,7 @@ use quorate_runtime::{self as driver, CandidateInfo, LockLog, Margins, MetricsSi
 use quorate_steering::churn::revision_in_pod_name;
 use quorate_steering::{Directory, ElectionSet, Mode, Preference};
 use quorate_validation::timing::{ElectionTiming, TTL, VOTER_TIMEOUT, is_valid_ttl};
-use quorate_validation::{PRIORITY, would_never_halt};
+use quorate_validation::{PRIORITY, is_halt_policy_ineffective};
 use tokio::runtime::Handle;
 use tracing::Dispatch;
 use tracing::subscriber::NoSubscriber;
@@ -203,13 +203,13 @@ impl ElectionBuilder {
         &self,
         voters: &Voters,
         is_try_lock: bool,
-        takes_turns: bool,
+        uses_lock_queue: bool,
     ) -> Result<LockRequest, Error> {
         Ok(LockRequest {
             settings: self.lock_settings(voters)?,
             node: voters.node(self.prefix()),
             lock_log: LockLog { dispatch: tracing::dispatcher::get_default(Dispatch::clone), is_try_lock },
-            takes_turns,
+            uses_lock_queue,
             metrics_sink: self.configured.as_ref().map(|configured| Arc::clone(&configured.lock_sink)),
         })
     }
@@ -307,7 +307,7 @@ impl ElectionBuilder {
             return Err(error.with_value(&priority.to_string()));
         }
         let on_epoch_reset = self.on_epoch_reset.unwrap_or_default();
-        if would_never_halt(on_epoch_reset, voters.trust()) {
+        if is_halt_policy_ineffective(on_epoch_reset, voters.trust()) {
             let rule = "would never halt: TrustServers::All treats voters that lost their data as new voters";
             return Err(Error::setting(
                 "on_epoch_reset",

@@ -30,7 +30,7 @@ const NO_RESPONSE_YET: &str = "no answer yet";
 
 /// When a campaign gives up before its time limit. A wrong list of voters ends the campaign in any case.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum GiveUp {
+enum GiveUpPolicy {
     Never,
     /// Give up if another holder has a lease that has not expired.
     IfTaken,
@@ -59,10 +59,10 @@ pub(super) struct SharedElection {
     node: Node,
     pub(super) runtime: Handle,
     /// How long a campaign that does not wait for the lease may wait for the voters' responses.
-    pub(super) try_timeout: Duration,
+    pub(super) try_acquire_timeout: Duration,
     /// Cancelled when the election has ended, and its last history entry and its departure are written to the voters.
     /// `None` for a lock, and for an election of a set.
-    has_left: Option<CancellationToken>,
+    departure_written: Option<CancellationToken>,
 }
 
 impl Election {
@@ -81,8 +81,8 @@ impl Election {
             shutdown: CancellationToken::new(),
             node: joined.node.clone(),
             runtime: Handle::current(),
-            try_timeout: voter_timeout * TRY_LOCK_ROUND_TRIPS,
-            has_left: joined.candidacy_ended(),
+            try_acquire_timeout: voter_timeout * TRY_LOCK_ROUND_TRIPS,
+            departure_written: joined.candidacy_ended(),
         };
         let running = joined.run(inner.slot.clone(), inner.shutdown.clone());
         let cause = Arc::clone(&inner.ended);
@@ -113,8 +113,8 @@ impl Election {
     /// [`Error::StillHeld`], [`Error::Ended`]. [`Error::OtherVoters`] or [`Error::OtherFormat`] while no majority of the
     /// voters has data that fits this candidate; it can campaign again once that is repaired.
     pub async fn campaign(&mut self) -> Result<Leadership, Error> {
-        // With `GiveUp::Never` the result is never `None`.
-        self.campaign_for(GiveUp::Never).await?.ok_or_else(|| self.ended())
+        // With `GiveUpPolicy::Never` the result is never `None`.
+        self.campaign_for(GiveUpPolicy::Never).await?.ok_or_else(|| self.ended())
     }
 
     /// As [`campaign`](Self::campaign), but for at most `limit`, even if no voter responds. Zero is a single try: it
@@ -137,9 +137,9 @@ impl Election {
     /// The errors of [`campaign_within`](Self::campaign_within), wrapped in a [`NotAcquired`].
     pub async fn campaign_explained(&mut self, limit: Duration) -> Result<Leadership, NotAcquired> {
         let (result, waited) = if limit.is_zero() {
-            (self.try_once(None).await, self.inner.try_timeout)
+            (self.try_once(None).await, self.inner.try_acquire_timeout)
         } else {
-            (self.campaign_until(limit, GiveUp::Never).await, limit)
+            (self.campaign_until(limit, GiveUpPolicy::Never).await, limit)
         };
         result.map_err(|refused| attribute_to_overload(&self.inner.node, refused, waited))
     }
@@ -161,12 +161,16 @@ impl Election {
     /// crashed holder only if `limit` is given.
     pub(super) async fn try_once(&mut self, limit: Option<Duration>) -> Result<Leadership, NotAcquired> {
         match limit {
-            Some(limit) => self.campaign_until(limit, GiveUp::IfTaken).await,
-            None => self.campaign_until(self.inner.try_timeout, GiveUp::AtOnce).await,
+            Some(limit) => self.campaign_until(limit, GiveUpPolicy::IfTaken).await,
+            None => self.campaign_until(self.inner.try_acquire_timeout, GiveUpPolicy::AtOnce).await,
         }
     }
 
-    async fn campaign_until(&mut self, limit: Duration, give_up: GiveUp) -> Result<Leadership, NotAcquired> {
+    async fn campaign_until(
+        &mut self,
+        limit: Duration,
+        give_up: GiveUpPolicy,
+    ) -> Result<Leadership, NotAcquired> {
         let refused = match tokio::time::timeout(limit, self.campaign_for(give_up)).await {
             Ok(Ok(Some(leadership))) => return Ok(leadership),
             Ok(Err(error)) => return Err(error.into()),
@@ -175,13 +179,13 @@ impl Election {
         // The process may exit right after the error, so a lock first stores its waiting time at the voters.
         // The election's task limits that step. The timeout here covers a task that is not running.
         let mut progress = self.inner.control.progress();
-        let has_left = progress.wait_for(|progress| !progress.is_trying);
-        let _ = tokio::time::timeout(self.inner.try_timeout, has_left).await;
+        let departure_written = progress.wait_for(|progress| !progress.is_lock_attempt_running);
+        let _ = tokio::time::timeout(self.inner.try_acquire_timeout, departure_written).await;
         Err(refused)
     }
 
     /// Campaigns until the candidate is elected. Returns `None` if the condition `give_up` is met first.
-    async fn campaign_for(&mut self, give_up: GiveUp) -> Result<Option<Leadership>, Error> {
+    async fn campaign_for(&mut self, give_up: GiveUpPolicy) -> Result<Option<Leadership>, Error> {
         let inner = &self.inner;
         if let SlotState::Held { term, .. } = inner.slot.state() {
             return Err(Error::StillHeld { term });
@@ -195,17 +199,22 @@ impl Election {
                 return Ok(Some(Leadership::new(term, Arc::clone(inner))));
             }
             let ElectionProgress {
-                foreign, lacks_usable_quorum, is_taken, is_queued, cannot_succeed, ..
+                foreign,
+                lacks_usable_quorum,
+                is_taken,
+                is_queued,
+                try_lock_cannot_succeed,
+                ..
             } = progress.borrow_and_update().clone();
             // One voter stores another list of voters or another format. If a majority still matches this candidate,
             // that voter blocks the campaign only while it shows a holder, so a caller that can wait keeps waiting.
             if let Some(foreign) = foreign
-                && (lacks_usable_quorum || give_up != GiveUp::Never)
+                && (lacks_usable_quorum || give_up != GiveUpPolicy::Never)
             {
                 return Err(inner.mismatch_error(&foreign));
             }
-            if (is_taken || is_queued) && give_up != GiveUp::Never
-                || cannot_succeed && give_up == GiveUp::AtOnce
+            if (is_taken || is_queued) && give_up != GiveUpPolicy::Never
+                || try_lock_cannot_succeed && give_up == GiveUpPolicy::AtOnce
             {
                 return Ok(None);
             }
@@ -254,12 +263,12 @@ impl Election {
     /// the program exits, after the last [`Leadership`] is resigned or dropped.
     pub async fn end(self) {
         let mut progress = self.inner.control.progress();
-        let has_left = self.inner.has_left.clone();
+        let departure_written = self.inner.departure_written.clone();
         drop(self);
         // The error says that the election's task has ended.
         let _ = progress.wait_for(|_| false).await;
-        if let Some(has_left) = has_left {
-            has_left.cancelled().await;
+        if let Some(departure_written) = departure_written {
+            departure_written.cancelled().await;
         }
     }
 
@@ -321,7 +330,7 @@ impl SharedElection {
             return Error::Paused { election: lock, details: pause.details() }.into();
         }
         let mut has_pending_voter = false;
-        let error = if has_no_responses && waited < self.try_timeout / TRY_LOCK_ROUND_TRIPS {
+        let error = if has_no_responses && waited < self.try_acquire_timeout / TRY_LOCK_ROUND_TRIPS {
             // The caller's time limit was too short for any response.
             Error::Undecided { lock, waited }
         } else if !self.handle.has_quorum() {

@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn agent_advertises_fallback_port() {
+    fn advertised_address_uses_actual_port_after_port_fallback() {
         let given = |address: &str| Advertise::Given(address.to_owned());
         assert_eq!(advertised_address(&given("10.1.2.3:9797"), 40_000, false), "10.1.2.3:40000");
         assert_eq!(

@@ -23,7 +23,7 @@ use quorate_runtime::CandidateInfo;
 use quorate_runtime::admission::Caller;
 
 pub(super) use self::admit::LockRequest;
-pub(super) use self::look_ahead::WatchedNames;
+pub(super) use self::look_ahead::WatchedLockNames;
 use self::own::HeldLock;
 pub(super) use self::own::HeldLocks;
 pub use self::several::{Locks, LocksBuilder};
@@ -247,11 +247,11 @@ impl LockBuilder {
         let is_try_lock = is_try_lock(if_held, wait);
         let wait = if is_try_lock { None } else { wait };
         let waits_in_local_queue = if_held == IfHeld::Wait && !is_try_lock;
-        let takes_turns = waits_in_local_queue || if_held == IfHeld::Yield;
+        let uses_lock_queue = waits_in_local_queue || if_held == IfHeld::Yield;
         let request = Box::new(self.candidate.for_lock(None, slot).lock_request(
             &self.voters,
             is_try_lock,
-            takes_turns,
+            uses_lock_queue,
         )?);
         let CandidateInfo { election, ttl, .. } = &request.settings.candidate_info;
         let _reservation = self.reserve_request(election)?;

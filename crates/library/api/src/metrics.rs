@@ -28,7 +28,7 @@ const MAX_ELECTIONS_WITH_OWN_SERIES: usize = 100;
 pub struct Metrics {
     sources: Arc<Mutex<BTreeMap<String, Source>>>,
     /// The request limiters of each `Voters` that was passed to `watch`, whose queues the metrics report.
-    watched: Arc<Mutex<Vec<Admission>>>,
+    watched_admissions: Arc<Mutex<Vec<Admission>>>,
 }
 
 /// The metrics of all elections and sets that share one name.
@@ -58,7 +58,7 @@ impl Metrics {
     /// Adds metrics of how many requests for `voters` this program has queued or refused. The voters of a
     /// registered election are included automatically.
     pub fn watch(&self, voters: &Voters) {
-        push_unique(&mut self.watched(), &voters.admission);
+        push_unique(&mut self.watched_admissions(), &voters.admission);
     }
 
     /// All series in Prometheus's text format, with the state of the elections at this call. Asks no voter.
@@ -67,7 +67,7 @@ impl Metrics {
         // Copy the sources, so that an election that ends does not wait for a scrape.
         let sources: Vec<Source> = self.sources().values().cloned().collect();
         let all = sources.iter().map(|source| (&*source.series, source.elections()));
-        let mut admissions = self.watched().clone();
+        let mut admissions = self.watched_admissions().clone();
         for source in &sources {
             push_unique(&mut admissions, &source.admission);
         }
@@ -103,8 +103,8 @@ impl Metrics {
         self.sources.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn watched(&self) -> MutexGuard<'_, Vec<Admission>> {
-        self.watched.lock().unwrap_or_else(PoisonError::into_inner)
+    fn watched_admissions(&self) -> MutexGuard<'_, Vec<Admission>> {
+        self.watched_admissions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

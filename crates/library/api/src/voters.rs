@@ -20,7 +20,7 @@ use quorate_validation::{
 
 use super::builder::Defaults;
 use super::error::Error;
-use super::lock::{HeldLocks, LocalQueues, WatchedNames};
+use super::lock::{HeldLocks, LocalQueues, WatchedLockNames};
 
 /// The independent Redis servers that grant leases, and one connection to each.
 ///
@@ -37,7 +37,7 @@ pub struct Voters {
     pub(super) held: Arc<HeldLocks>,
     pub(super) local_queues: Arc<LocalQueues>,
     /// The names that running `lock_all` calls watch before taking them.
-    pub(super) watched: Arc<WatchedNames>,
+    pub(super) watched: Arc<WatchedLockNames>,
     /// The defaults for settings that the builder of an election or a lock leaves unset.
     pub(super) defaults: Arc<Defaults>,
 }

@@ -10,7 +10,7 @@ use quorate_redis::VoterSettings;
 use quorate_validation::SINGLE_VOTER_WARNING;
 
 use super::environment::{self, Environment};
-use super::keys::{ALLOW_SINGLE_VOTER, CONFIG_ENVIRONMENT, VOTERS};
+use super::keys::{ALLOW_SINGLE_VOTER, CONFIG_FILE_VARIABLE, VOTERS};
 use super::problem::{ConfigError, Problem, Problems};
 use super::validator::Validator;
 use super::values::Values;
@@ -54,7 +54,7 @@ pub fn load_client(environment: &Environment) -> Result<ClientConfig, ConfigErro
     let config = if values.lists.contains_key(VOTERS) {
         validate(&values, environment, &mut problems, warnings)
     } else {
-        problems.push(no_voters());
+        problems.push(no_voters_problem());
         None
     };
     problems.into_result(&values)?;
@@ -65,10 +65,10 @@ pub fn load_client(environment: &Environment) -> Result<ClientConfig, ConfigErro
 
 /// The problem to report if no voters are configured. The remedy mentions no flags, because a library has no
 /// command line.
-fn no_voters() -> Problem {
+fn no_voters_problem() -> Problem {
     let remedy = format!(
         "set QUORATE_VOTERS=\"a=redis://…,b=redis://…,c=redis://…\", or write the key voters into {DEFAULT_FILE} or \
-         into the file that {CONFIG_ENVIRONMENT} names"
+         into the file that {CONFIG_FILE_VARIABLE} names"
     );
     Problem::new(VOTERS, "must be given", remedy)
 }
@@ -85,7 +85,7 @@ fn validate(
     let key_prefix = fields::key_prefix(&mut validator);
     let identity = fields::identity(&mut validator, environment);
     let cluster = fields::display_name(&mut validator, "cluster");
-    if validator.boolean(ALLOW_SINGLE_VOTER, false) == Some(false) && voters::is_single(values) {
+    if validator.boolean(ALLOW_SINGLE_VOTER, false) == Some(false) && voters::has_single_voter(values) {
         warnings.push(format!("reduced safety: {SINGLE_VOTER_WARNING}"));
     }
     let timing = timing::validate(&mut validator);

@@ -12,7 +12,7 @@ use quorate_redis::{Credentials, PasswordSource, TlsIdentity, TlsSettings};
 
 use super::environment::Environment;
 use super::problem::{Problem, ProblemRecorded, Problems};
-use super::validator::checked_file;
+use super::validator::validated_file_path;
 use super::values::{SourcedValue, SourcedValues};
 
 /// A voter's own credentials, completed by the common ones.
@@ -54,7 +54,7 @@ impl AuthSection<'_> {
     }
 
     /// Whether this section sets any key that begins with `mapping`.
-    pub(super) fn has(&self, mapping: &str) -> bool {
+    pub(super) fn has_keys_under(&self, mapping: &str) -> bool {
         self.entries.iter().any(|(key, entry)| key.starts_with(mapping) && !entry.value.is_empty())
     }
 
@@ -87,7 +87,7 @@ impl AuthSection<'_> {
         entry: &SourcedValue,
         read: fn(&Path) -> Result<T, FileError>,
     ) -> Result<PathBuf, Problem> {
-        let checked = checked_file(&self.name(key), entry, read);
+        let checked = validated_file_path(&self.name(key), entry, read);
         // Omit a value without a slash from the message, because it may be the password itself.
         checked.map_err(|problem| if entry.value.contains('/') { problem } else { problem.without_value() })
     }
@@ -201,6 +201,6 @@ impl AuthSection<'_> {
         problems: &mut Problems,
     ) -> Result<Option<PathBuf>, ProblemRecorded> {
         let Some(entry) = self.entry(key) else { return Ok(None) };
-        problems.record(checked_file(&self.name(key), entry, read)).map(Some).ok_or(ProblemRecorded)
+        problems.record(validated_file_path(&self.name(key), entry, read)).map(Some).ok_or(ProblemRecorded)
     }
 }

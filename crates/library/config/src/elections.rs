@@ -24,7 +24,7 @@ use super::values::{LIST_SEPARATOR, SourcedValue};
 const MAX_ELECTIONS: usize = 10_000;
 /// The most names that all ranges together may expand to, which bounds the parsing time. Overlapping ranges can
 /// produce more names than there are elections.
-const MAX_EXPANDED: usize = 10 * MAX_ELECTIONS;
+const MAX_EXPANDED_NAMES: usize = 10 * MAX_ELECTIONS;
 /// The size limit of a file of names: enough for the maximum number of names of the maximum length, in UTF-16
 /// with `\r\n`.
 const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
@@ -171,7 +171,7 @@ pub fn names<'a>(raw: impl Iterator<Item = &'a str>) -> Result<BTreeSet<String>,
             };
             names.insert(check_election(&name).map_err(invalid_name)?);
             if names.len() > MAX_ELECTIONS {
-                return Err(too_many());
+                return Err(too_many_elections_error());
             }
         }
     }
@@ -187,15 +187,15 @@ fn patterns<'a>(raw: impl Iterator<Item = &'a str>) -> Result<Vec<Pattern<'a>>, 
         let pattern = Pattern::parse(text);
         let count = pattern.count()?;
         total = total.saturating_add(count);
-        if count > MAX_ELECTIONS || total > MAX_EXPANDED {
-            return Err(too_many());
+        if count > MAX_ELECTIONS || total > MAX_EXPANDED_NAMES {
+            return Err(too_many_elections_error());
         }
         patterns.push(pattern);
     }
     Ok(patterns)
 }
 
-fn too_many() -> InvalidText {
+fn too_many_elections_error() -> InvalidText {
     InvalidText {
         rule: format!("must be at most {MAX_ELECTIONS} elections"),
         remedy: "divide them between several sets of candidates",

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 
-use super::keys::{self, CONFIG_ENVIRONMENT, KEYS, VOTER_LISTS};
+use super::keys::{self, CONFIG_FILE_VARIABLE, KEYS, VOTER_LISTS};
 use super::masking::is_connection_string;
 use super::problem::{Origin, Problem, Problems};
 use super::service_flags;
@@ -167,7 +167,7 @@ fn may_split_password(list: &str) -> bool {
 
 /// The warning for a variable of this name, if it is unknown and begins with `QUORATE_`.
 fn unknown_variable_warning(name: &str) -> Option<String> {
-    if !name.starts_with(PREFIX) || name == CONFIG_ENVIRONMENT || is_injected(name) {
+    if !name.starts_with(PREFIX) || name == CONFIG_FILE_VARIABLE || is_set_by_exec_or_kubernetes(name) {
         return None;
     }
     let of_keys = KEYS.iter().map(|key| keys::environment_name(key.path));
@@ -178,18 +178,20 @@ fn unknown_variable_warning(name: &str) -> Option<String> {
     // Compare without the common prefix, which would make all names similar.
     let own = |name: &'_ str| name.strip_prefix(PREFIX).unwrap_or_default().to_owned();
     let candidates: Vec<String> =
-        known.iter().map(String::as_str).chain([CONFIG_ENVIRONMENT]).map(own).collect();
+        known.iter().map(String::as_str).chain([CONFIG_FILE_VARIABLE]).map(own).collect();
     // If the variable is named after a flag, as `QUORATE_TTL` after `--ttl`, suggest the variable of that flag's key.
     let by_flag =
         KEYS.iter().position(|key| key.flag.is_some_and(|flag| service_flags::variable(flag) == name));
-    let nearest = by_flag.and_then(|index| candidates.get(index)).map(String::as_str);
-    let nearest = nearest.or_else(|| keys::nearest(&own(name), candidates.iter().map(String::as_str)));
-    let nearest =
-        nearest.map_or_else(String::new, |nearest| format!("; the nearest known one is {PREFIX}{nearest}"));
-    Some(format!("the environment variable {name} is unknown and ignored{nearest}"))
+    let most_similar_name = by_flag.and_then(|index| candidates.get(index)).map(String::as_str);
+    let most_similar_name = most_similar_name
+        .or_else(|| keys::most_similar_name(&own(name), candidates.iter().map(String::as_str)));
+    let most_similar_name = most_similar_name.map_or_else(String::new, |most_similar_name| {
+        format!("; the nearest known one is {PREFIX}{most_similar_name}")
+    });
+    Some(format!("the environment variable {name} is unknown and ignored{most_similar_name}"))
 }
 
-fn is_injected(name: &str) -> bool {
+fn is_set_by_exec_or_kubernetes(name: &str) -> bool {
     let is_key = || KEYS.iter().any(|key| keys::environment_name(key.path) == name);
     EXEC_MARKER_VARIABLES.contains(&name)
         || OTHER_EXEC_VARIABLES.contains(&name)
@@ -225,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn split_password_check_accepts_sockets_and_encoded_commas() {
+    fn socket_paths_and_encoded_commas_are_not_mistaken_for_split_passwords() {
         assert!(!may_split_password("a=redis://:p@a,b=unix:/run/redis@b.sock,c=redis://:p%2Cq@c"));
     }
 
@@ -264,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn outer_exec_variables_do_not_override_config_file() {
+    fn variables_inherited_from_parent_exec_do_not_override_config_file() {
         let inherited = [
             ("QUORATE_TERM", "7"),
             ("QUORATE_ELECTION", "outer"),
@@ -304,9 +306,9 @@ mod tests {
     }
 
     #[test]
-    fn config_variables_never_count_as_injected() {
+    fn config_variables_are_not_mistaken_for_automatically_set_variables() {
         for key in KEYS {
-            assert!(!is_injected(&keys::environment_name(key.path)), "{key:?}");
+            assert!(!is_set_by_exec_or_kubernetes(&keys::environment_name(key.path)), "{key:?}");
         }
     }
 }

@@ -6,20 +6,20 @@ use std::path::PathBuf;
 use quorate_host::files;
 use quorate_proto::{ResetPolicy, TrustServers};
 use quorate_redis::{DEFAULT_KEY_PREFIX, InvalidText, check_display_text, check_election, check_key_prefix};
-use quorate_validation::would_never_halt;
+use quorate_validation::is_halt_policy_ineffective;
 
 use super::environment::Environment;
 use super::keys::{HARD_FENCE, WATCHDOG};
 use super::log::{Log, LogFormat, LogLevel};
 use super::problem::ProblemRecorded;
-use super::validator::{Validator, checked_file};
+use super::validator::{Validator, validated_file_path};
 use super::values::SourcedValue;
 use super::{Http, MetricsConfig, RESET_POLICIES, Watchdog, reset_policy};
 
 const DEFAULT_LISTEN: &str = "[::]:9797";
 const DEFAULT_SET_NAME: &str = "several";
-const DEFAULT_OWN_SERIES: u16 = 100;
-const MAX_OWN_SERIES: u16 = 10_000;
+const DEFAULT_PER_ELECTION_SERIES_LIMIT: u16 = 100;
+const MAX_PER_ELECTION_SERIES_LIMIT: u16 = 10_000;
 
 pub(super) fn key_prefix(validator: &mut Validator<'_>) -> Option<String> {
     let Some(entry) = validator.raw_value("keyPrefix") else { return Some(DEFAULT_KEY_PREFIX.to_owned()) };
@@ -68,7 +68,7 @@ pub(super) fn http(validator: &mut Validator<'_>) -> Option<Http> {
     let resign_token_file = match validator.text("http.resignTokenFile") {
         None => Some(None),
         Some(entry) => {
-            let file = checked_file("http.resignTokenFile", entry, files::read_password);
+            let file = validated_file_path("http.resignTokenFile", entry, files::read_password);
             validator.record(file).map(Some)
         }
     };
@@ -97,7 +97,11 @@ fn listen(validator: &mut Validator<'_>) -> Option<SocketAddr> {
 }
 
 pub(super) fn metrics(validator: &mut Validator<'_>) -> Option<MetricsConfig> {
-    let own_series = validator.number("metrics.ownSeries", DEFAULT_OWN_SERIES, 0..=MAX_OWN_SERIES);
+    let own_series = validator.number(
+        "metrics.ownSeries",
+        DEFAULT_PER_ELECTION_SERIES_LIMIT,
+        0..=MAX_PER_ELECTION_SERIES_LIMIT,
+    );
     let raw_value = validator.text("metrics.setName").map_or(DEFAULT_SET_NAME, |entry| entry.value.as_str());
     let set_name = record_if_invalid(validator, "metrics.setName", check_election(raw_value));
     Some(MetricsConfig { set_name: set_name?, own_series: own_series?.into() })
@@ -157,7 +161,7 @@ pub(super) fn trust_servers(
 ) -> Option<TrustServers> {
     let trust =
         validator.choice("trustServers", TrustServers::None, TrustServers::ALL, TrustServers::word)?;
-    if on_reset.is_some_and(|policy| would_never_halt(policy, trust)) {
+    if on_reset.is_some_and(|policy| is_halt_policy_ineffective(policy, trust)) {
         let rule = "treats voters that lost their data as new voters, so onEpochReset would never halt";
         validator.refuse("trustServers", rule, "choose none or data, or remove onEpochReset");
         return None;

@@ -6,7 +6,7 @@ use super::{Flags, Origin};
 
 /// If the flags override the configured election, removes the keys that publish that election's leader.
 /// `values` holds the file and the environment.
-pub(super) fn drop_publishers_of_service(flags: &Flags, values: &mut Values) {
+pub(super) fn drop_publishers_if_election_overridden(flags: &Flags, values: &mut Values) {
     let Some((_, election)) = flags.values.iter().find(|(key, _)| key.path == ELECTION) else { return };
     let configured = values.get(ELECTION).or(values.get("electionFile"));
     let Some(service) = configured.filter(|service| service.value != *election).cloned() else { return };

@@ -137,25 +137,25 @@ pub const KEYS: &[Key] = &[
         "The name that the voters' certificates must have"),
     key("timing.preset", "`lan`", "`fast`, `lan`, `regions`", |_| None,
         "A preset for the TTL: `fast` 5s, `lan` 10s, `regions` 30s. A TTL in the same or a later source wins").flag("--preset", "NAME"),
-    key("timing.ttl", "`10s`", "`1s` to `10m`, whole milliseconds", |c| Some(time(c.timing.core.ttl)),
+    key("timing.ttl", "`10s`", "`1s` to `10m`, whole milliseconds", |c| Some(duration_value(c.timing.core.ttl)),
         "The TTL: how long a lease lasts without renewal, and so about how long a failover takes. Change it by at most a factor of two at a time while candidates run").flag("--ttl", "DURATION"),
-    key("timing.renewInterval", "L/5", "`10ms` to L/2", |c| Some(time(c.timing.core.renew_interval)),
+    key("timing.renewInterval", "L/5", "`10ms` to L/2", |c| Some(duration_value(c.timing.core.renew_interval)),
         "Time between two renewals of the leader"),
-    key("timing.observeInterval", "L/20", "`10ms` to L/4", |c| Some(time(c.timing.core.observe_interval)),
+    key("timing.observeInterval", "L/20", "`10ms` to L/4", |c| Some(duration_value(c.timing.core.observe_interval)),
         "Time between two polls of a voter"),
-    key("timing.voterTimeout", "L/20, at least `50ms`", "`10ms` to L/4", |c| Some(time(c.timing.core.voter_timeout)),
+    key("timing.voterTimeout", "L/20, at least `50ms`", "`10ms` to L/4", |c| Some(duration_value(c.timing.core.voter_timeout)),
         "How long one request to a voter may take. While no majority responds in that time, it backs off to L/4, unless it is below its default"),
-    key("timing.stopGrace", "3L/10", "`0s` to L/2", |c| Some(time(c.timing.stop_grace)),
+    key("timing.stopGrace", "3L/10", "`0s` to L/2", |c| Some(duration_value(c.timing.stop_grace)),
         "How long the work may take to stop when leadership is being lost"),
-    key("timing.fenceMargin", "L/20", "`10ms` to L/4", |c| Some(time(c.timing.fence_margin)),
+    key("timing.fenceMargin", "L/20", "`10ms` to L/4", |c| Some(duration_value(c.timing.fence_margin)),
         "How long before the end of the lease all work must have stopped"),
-    key("timing.drainTimeout", "`30s`", "`0s` to `1h`", |c| Some(time(c.timing.drain_timeout)),
+    key("timing.drainTimeout", "`30s`", "`0s` to `1h`", |c| Some(duration_value(c.timing.drain_timeout)),
         "How long the work may take to stop after SIGTERM or `quorate resign`"),
     key("readiness", "`candidate`", "`candidate`, `leader`", |c| Some(text(c.readiness.word())),
         "When [`/readyz`](http-api.md) returns 200: while the candidate can take part in the election, or only while it leads").flag("--readiness", "WHO").for_candidates(),
-    key(WATCHDOG, "`exec`: `kill`, `run`: `none`", "`none`, `exit`, `kill`", |c| watchdog(c, WATCHDOG),
+    key(WATCHDOG, "`exec`: `kill`, `run`: `none`", "`none`, `exit`, `kill`", |c| watchdog_value_for_key(c, WATCHDOG),
         "What happens if the work has not stopped shortly before the lease ends. With `exit` the process exits. With `kill` the kernel kills it, even while it is suspended or frozen ([details](exec.md#if-quorate-itself-cannot-run))").flag("--watchdog", "WHAT").for_candidates(),
-    key(HARD_FENCE, "none", "`none`, `exit`, `kill`", |c| watchdog(c, HARD_FENCE),
+    key(HARD_FENCE, "none", "`none`, `exit`, `kill`", |c| watchdog_value_for_key(c, HARD_FENCE),
         "The former name of `watchdog`").flag("--hard-fence", "WHAT"),
     key("onEpochReset", "`continue`", "`continue`, `halt`", |c| Some(text(reset_policy(c.on_epoch_reset))),
         "What to do when a majority of voters lost its data: begin a new epoch, or wait for [an operator](redis.md#quorate-reset). All elections of a key prefix need the same value. A candidate that starts when all voters are empty never halts"),
@@ -205,14 +205,14 @@ fn elections(config: &Config) -> Option<PrintedValue> {
 }
 
 /// The printed value of the watchdog, if it was configured under the key `name`.
-fn watchdog(config: &Config, name: &str) -> Option<PrintedValue> {
+fn watchdog_value_for_key(config: &Config, name: &str) -> Option<PrintedValue> {
     if config.watchdog_name != name {
         return None;
     }
     config.watchdog.map(|kind: Watchdog| text(kind.word()))
 }
 
-fn time(value: Duration) -> PrintedValue {
+fn duration_value(value: Duration) -> PrintedValue {
     text(duration::format(value))
 }
 
@@ -238,7 +238,7 @@ pub const VOTER_KEYS: &[&str] = &[
 ];
 
 /// The variable that names the configuration file. This variable has no corresponding key.
-pub const CONFIG_ENVIRONMENT: &str = "QUORATE_CONFIG";
+pub const CONFIG_FILE_VARIABLE: &str = "QUORATE_CONFIG";
 
 /// The environment variable of a key: words are split at capitals, levels are joined by `_`.
 #[must_use]
@@ -275,7 +275,10 @@ const MIN_SIMILARITY: f64 = 0.5;
 
 /// The name in `candidates` that is most similar to `text`, if any is similar enough. Case, `_` and `-` are ignored,
 /// and the last word of a path may stand for the whole path.
-pub(crate) fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub(crate) fn most_similar_name<'a>(
+    text: &str,
+    candidates: impl IntoIterator<Item = &'a str>,
+) -> Option<&'a str> {
     let plain = |text: &str| text.to_lowercase().replace(['_', '-'], "");
     let last = |text: &str| text.rsplit('.').next().unwrap_or_default().to_owned();
     let normalized = plain(&text.chars().take(MAX_COMPARED_CHARS).collect::<String>());
@@ -324,10 +327,10 @@ mod tests {
             ("http.lisen", "http.listen"),
             ("log_level", "log.level"),
         ] {
-            assert_eq!(nearest(wrong, KEYS.iter().map(|key| key.path)), Some(expected), "{wrong}");
+            assert_eq!(most_similar_name(wrong, KEYS.iter().map(|key| key.path)), Some(expected), "{wrong}");
         }
         for unrelated in ["daemon", "PATH", "x", "_apt"] {
-            assert_eq!(nearest(unrelated, KEYS.iter().map(|key| key.path)), None, "{unrelated}");
+            assert_eq!(most_similar_name(unrelated, KEYS.iter().map(|key| key.path)), None, "{unrelated}");
         }
     }
 }

@@ -37,7 +37,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use advertise::default_advertise;
-use keys::{ALLOW_SINGLE_VOTER, CONFIG_ENVIRONMENT, FORMER_VOTERS, VOTERS};
+use keys::{ALLOW_SINGLE_VOTER, CONFIG_FILE_VARIABLE, FORMER_VOTERS, VOTERS};
 use problem::Problems;
 use quorate_host::files;
 use quorate_proto::{ResetPolicy, TrustServers};
@@ -219,7 +219,7 @@ pub fn load_with(
     let file = read_file(flags, environment, &mut values, &mut problems)?;
     let mut warnings = environment::read(environment, &mut values, &mut problems);
     if flags.is_job {
-        job::drop_publishers_of_service(flags, &mut values);
+        job::drop_publishers_if_election_overridden(flags, &mut values);
     }
     read_flags(flags, &mut values);
     let config = validate(&values, environment, name, &mut problems, &mut warnings);
@@ -273,10 +273,10 @@ fn read_file(
     values: &mut Values,
     problems: &mut Problems,
 ) -> Result<Option<PathBuf>, ConfigError> {
-    let (path, origin, is_optional) = match (&flags.file, environment.raw(CONFIG_ENVIRONMENT)) {
+    let (path, origin, is_optional) = match (&flags.file, environment.raw(CONFIG_FILE_VARIABLE)) {
         (Some(path), _) => (path.clone(), Origin::Flag { name: "--config".to_owned() }, false),
         (None, Some(path)) => {
-            (path.into(), Origin::Environment { name: CONFIG_ENVIRONMENT.to_owned() }, false)
+            (path.into(), Origin::Environment { name: CONFIG_FILE_VARIABLE.to_owned() }, false)
         }
         (None, None) => {
             let path = PathBuf::from(DEFAULT_FILE);
@@ -337,7 +337,7 @@ fn validate(
     let cluster = fields::display_name(&mut validator, "cluster");
     let shared_election = validator.boolean("sharedElection", false);
     let advertise = fields::display_name(&mut validator, "advertise");
-    let allow_single = validator.boolean(ALLOW_SINGLE_VOTER, voters::is_single(values));
+    let allow_single = validator.boolean(ALLOW_SINGLE_VOTER, voters::has_single_voter(values));
     let timing = timing::validate(&mut validator);
     let readiness = validator.choice("readiness", Readiness::default(), Readiness::ALL, Readiness::word);
     let on_epoch_reset = fields::on_epoch_reset(&mut validator);

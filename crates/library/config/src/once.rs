@@ -6,7 +6,7 @@ use quorate_proto::Timing;
 
 /// The default minimum time for which a job holds its lease, so that a host that starts late does not repeat the job.
 /// It is half of cron's shortest period, so the lease is free again before the next run of any schedule.
-pub const DEFAULT_HOLD: Duration = Duration::from_secs(30);
+pub const DEFAULT_HOLD_AT_LEAST: Duration = Duration::from_secs(30);
 
 /// Separates the pod's name from the Job's UID in the identity of a Job's pod. The Job's name cannot replace
 /// the UID, because the name is the same in every cluster.
@@ -15,7 +15,7 @@ pub const JOB_SEPARATOR: &str = "@job-";
 /// The default of `--hold-at-least`, capped at `--hold-at-most`.
 #[must_use]
 pub fn default_hold(hold_at_most: Option<Duration>) -> Duration {
-    hold_at_most.map_or(DEFAULT_HOLD, |limit| limit.min(DEFAULT_HOLD))
+    hold_at_most.map_or(DEFAULT_HOLD_AT_LEAST, |limit| limit.min(DEFAULT_HOLD_AT_LEAST))
 }
 
 /// The renewal interval of a job. An interrupted job is not repeated, so a job renews at every poll to

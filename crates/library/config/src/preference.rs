@@ -7,8 +7,8 @@ use quorate_validation::PRIORITY;
 use super::duration;
 use super::validator::Validator;
 
-const NEVER: &str = "never";
-const AFTER: &str = "after ";
+const FAILBACK_NEVER: &str = "never";
+const FAILBACK_AFTER_PREFIX: &str = "after ";
 /// The allowed range of the delay before a candidate replaces a lower-priority leader: from the shortest TTL to one week.
 const FAILBACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(168));
 
@@ -28,9 +28,9 @@ pub(super) fn priority(validator: &mut Validator<'_>) -> Option<u16> {
 /// How long the candidate must be able to lead before it replaces a lower-priority leader. Returns `None` for
 /// `never`, and for an invalid value.
 pub(super) fn failback(validator: &mut Validator<'_>) -> Option<Duration> {
-    let entry = validator.text("failback").filter(|entry| entry.value != NEVER)?;
+    let entry = validator.text("failback").filter(|entry| entry.value != FAILBACK_NEVER)?;
     let (shortest, longest) = FAILBACK_RANGE;
-    let after = entry.value.strip_prefix(AFTER).and_then(duration::parse);
+    let after = entry.value.strip_prefix(FAILBACK_AFTER_PREFIX).and_then(duration::parse);
     let after = after.filter(|after| (shortest..=longest).contains(after));
     if after.is_none() {
         let rule = "must be `never`, or `after` and a duration from 1s to 168h";
@@ -40,5 +40,5 @@ pub(super) fn failback(validator: &mut Validator<'_>) -> Option<Duration> {
 }
 
 pub(super) fn format_failback(after: Duration) -> String {
-    format!("{AFTER}{}", duration::format(after))
+    format!("{FAILBACK_AFTER_PREFIX}{}", duration::format(after))
 }

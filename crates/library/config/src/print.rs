@@ -82,7 +82,9 @@ pub(super) fn voters(all: &[VoterSettings], list: Listed) -> Option<PrintedValue
 }
 
 /// The file, the variable or the mask that stands for a password.
-fn source(password: Option<&PasswordSource>) -> (Option<&Path>, Option<&String>, Option<&'static str>) {
+fn password_source_fields(
+    password: Option<&PasswordSource>,
+) -> (Option<&Path>, Option<&String>, Option<&'static str>) {
     match password {
         Some(PasswordSource::File(path)) => (Some(path), None, None),
         Some(PasswordSource::Env(name)) => (None, Some(name), None),
@@ -95,8 +97,8 @@ fn voter(voter: &VoterSettings) -> Mapping {
     let VoterSettings { name, endpoint, credentials, trust: _, listed: _ } = voter;
     let Credentials { username, password, previous_password_file, sentinel_username, sentinel_password } =
         credentials;
-    let (password_file, password_env, masked) = source(password.as_ref());
-    let (sentinel_file, sentinel_env, sentinel_masked) = source(sentinel_password.as_ref());
+    let (password_file, password_env, masked) = password_source_fields(password.as_ref());
+    let (sentinel_file, sentinel_env, sentinel_masked) = password_source_fields(sentinel_password.as_ref());
     let TlsSettings { ca_file, identity, server_name } = endpoint.address.tls().cloned().unwrap_or_default();
     let mut url = endpoint.url(masked);
     if let Some(mask) = sentinel_masked {

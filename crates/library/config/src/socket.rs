@@ -8,7 +8,7 @@ use super::validator::Validator;
 
 /// The longest allowed socket path. The kernel accepts at most 107 bytes.
 const MAX_PATH_BYTES: usize = 100;
-const OWNER_ONLY: u32 = 0o600;
+const OWNER_ONLY_MODE: u32 = 0o600;
 
 /// A Unix socket to listen on.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +21,8 @@ pub struct Socket {
 
 /// Reads the optional settings of the Unix socket. Does not check whether the socket can be bound.
 pub(super) fn validate(validator: &mut Validator<'_>) -> Result<Option<Socket>, ProblemRecorded> {
-    let mode = validator.text(SOCKET_MODE).map_or(Some(OWNER_ONLY), |entry| mode(&entry.value));
+    let mode =
+        validator.text(SOCKET_MODE).map_or(Some(OWNER_ONLY_MODE), |entry| parse_socket_mode(&entry.value));
     if mode.is_none() {
         let remedy = "write 0600 for this user alone, 0660 for its group, too; in YAML in quotes";
         validator.refuse(SOCKET_MODE, "must be an octal mode that lets the owner read and write", remedy);
@@ -38,9 +39,9 @@ pub(super) fn validate(validator: &mut Validator<'_>) -> Result<Option<Socket>, 
     Ok(Some(Socket { path, mode: mode.ok_or(ProblemRecorded)? }))
 }
 
-fn mode(text: &str) -> Option<u32> {
+fn parse_socket_mode(text: &str) -> Option<u32> {
     let mode = u32::from_str_radix(text.strip_prefix("0o").unwrap_or(text), 8).ok()?;
-    (OWNER_ONLY..=0o777).contains(&mode).then_some(mode)
+    (OWNER_ONLY_MODE..=0o777).contains(&mode).then_some(mode)
 }
 
 #[cfg(test)]
@@ -49,7 +50,7 @@ mod tests {
 
     #[test]
     fn socket_mode_accepts_octal_and_rejects_decimal() {
-        assert_eq!(["0660", "660", "0o660"].map(mode), [Some(0o660); 3]);
-        assert_eq!(["432", "384", "438", "511", "4660", "rw", ""].map(mode), [None; 7]);
+        assert_eq!(["0660", "660", "0o660"].map(parse_socket_mode), [Some(0o660); 3]);
+        assert_eq!(["432", "384", "438", "511", "4660", "rw", ""].map(parse_socket_mode), [None; 7]);
     }
 }

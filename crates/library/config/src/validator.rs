@@ -109,7 +109,7 @@ impl<'a> Validator<'a> {
 }
 
 /// The path in an entry, if `read` accepts its file.
-pub(super) fn checked_file<T>(
+pub(super) fn validated_file_path<T>(
     key: &str,
     entry: &SourcedValue,
     read: fn(&Path) -> Result<T, FileError>,

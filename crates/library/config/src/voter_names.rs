@@ -11,7 +11,7 @@ use super::masking::masked_url;
 use super::problem::{Origin, Problem, Problems};
 use super::values::{RawVoter, RawVoters};
 
-const RULE: &str = "needs a name for each of several servers, because a voter is identified by its name even if its address changes";
+const NAMES_REQUIRED_RULE: &str = "needs a name for each of several servers, because a voter is identified by its name even if its address changes";
 
 /// Records one problem for each list of voters in which a voter has no name.
 pub(super) fn check(present: &RawVoters, former: Option<&RawVoters>, problems: &mut Problems) {
@@ -29,13 +29,13 @@ pub(super) fn check(present: &RawVoters, former: Option<&RawVoters>, problems: &
             Some(suggested_names) => remedy(&suggested_names, present),
             None => "write name=url, or name and url in the file".to_owned(),
         };
-        problems.push(Problem::new(VOTERS, RULE, remedy).at(&present.origin));
+        problems.push(Problem::new(VOTERS, NAMES_REQUIRED_RULE, remedy).at(&present.origin));
     }
     if let Some(former) = former
         && lacks_names(former)
     {
         let remedy = "give the names that these voters have had so far";
-        problems.push(Problem::new(FORMER_VOTERS, RULE, remedy).at(&former.origin));
+        problems.push(Problem::new(FORMER_VOTERS, NAMES_REQUIRED_RULE, remedy).at(&former.origin));
     }
 }
 

@@ -36,7 +36,8 @@ pub(super) fn validate(
         ));
         return None;
     };
-    let counted = problems.record(check_count(raw).and_then(|()| check_single(raw, values)));
+    let counted =
+        problems.record(check_list_length(raw).and_then(|()| check_single_voter_allowed(raw, values)));
     voter_names::check(raw, values.lists.get(FORMER_VOTERS), problems);
     let common =
         VoterDefaults { auth: auth.clone().unwrap_or_default(), tls: tls.clone().unwrap_or_default() };
@@ -48,7 +49,7 @@ pub(super) fn validate(
     check_distinct(&voters, &origins, problems);
     if let Some(former) = values.lists.get(FORMER_VOTERS)
         && voters.len() == raw.voters.len()
-        && let Some(all) = with_former(&voters, former, &common, environment, problems)
+        && let Some(all) = validate_and_merge_former_voters(&voters, former, &common, environment, problems)
     {
         voters = all;
     }
@@ -61,7 +62,7 @@ pub(super) fn validate(
             Problem::new("auth.username", rule, remedy).with_value(&username.value).at(&username.origin),
         );
     }
-    if section.has("tls.") && !voters.is_empty() && !voters.iter().any(is_tls) {
+    if section.has_keys_under("tls.") && !voters.is_empty() && !voters.iter().any(is_tls) {
         warnings.push(
             "tls is configured, but no voter's URL begins with rediss://, so nothing is encrypted".to_owned(),
         );
@@ -71,7 +72,7 @@ pub(super) fn validate(
 }
 
 /// Validates the former voters, and merges them with `voters`. Records every problem.
-fn with_former(
+fn validate_and_merge_former_voters(
     voters: &[VoterSettings],
     raw: &RawVoters,
     common: &VoterDefaults,
@@ -96,7 +97,7 @@ fn with_former(
     )
 }
 
-fn check_count(raw: &RawVoters) -> Result<(), Problem> {
+fn check_list_length(raw: &RawVoters) -> Result<(), Problem> {
     let count = raw.voters.len();
     let Err(error) = check_voter_count(count) else { return Ok(()) };
     let (rule, remedy) = match error {
@@ -121,7 +122,7 @@ fn check_count(raw: &RawVoters) -> Result<(), Problem> {
 
 /// Checks whether a single voter is allowed. A single voter in place of a longer list is usually a mistake,
 /// such as a `--voter` that was meant to change one address.
-fn check_single(raw: &RawVoters, values: &Values) -> Result<(), Problem> {
+fn check_single_voter_allowed(raw: &RawVoters, values: &Values) -> Result<(), Problem> {
     let (rule, remedy) = match (values.get(ALLOW_SINGLE_VOTER), &raw.overridden_list_origin) {
         _ if raw.voters.len() != 1 => return Ok(()),
         (Some(allowed), _) if allowed.value == "false" => (
@@ -140,7 +141,7 @@ fn check_single(raw: &RawVoters, values: &Values) -> Result<(), Problem> {
 }
 
 /// Whether the key `voters` lists exactly one voter.
-pub(super) fn is_single(values: &Values) -> bool {
+pub(super) fn has_single_voter(values: &Values) -> bool {
     values.lists.get(VOTERS).is_some_and(|raw| raw.voters.len() == 1)
 }
 
@@ -168,7 +169,7 @@ fn validate_voter(
     let own_tls = tls?;
     let merged_credentials = merged_credentials(from_url, own_auth, &common.auth, label, &raw.origin);
     let credentials = problems.record(merged_credentials)?;
-    if section.has("tls.") && endpoint.address.tls().is_none() {
+    if section.has_keys_under("tls.") && endpoint.address.tls().is_none() {
         let rule = "is given for a voter whose URL is not rediss://";
         let remedy = "write rediss:// in its URL, or remove its tls";
         problems.push(Problem::new(format!("{label}tls"), rule, remedy).at(&raw.origin));

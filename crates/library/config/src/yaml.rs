@@ -183,7 +183,7 @@ impl<'a> Document<'a> {
             // Within `{…}`, a comma ends a URL without quotes, and the rest of its password becomes a key.
             if matches!(node, Node::Null)
                 && fields.last().is_some_and(|field| field.name == "url")
-                && !VOTER_KEYS.iter().any(|key| *key == name || is_below(key, &name))
+                && !VOTER_KEYS.iter().any(|key| *key == name || is_nested_under(key, &name))
             {
                 let rule = "has an unknown key without a value after a URL";
                 let remedy = "put quotes around a URL with a comma, or remove the key";
@@ -209,16 +209,22 @@ fn read_keys(fields: Vec<Field>, parent: &str, values: &mut Values, problems: &m
                 Node::Scalar(text) => values.set(key.path, text, field.node_origin),
                 Node::List(items) if path == ELECTION => match scalar_items(items) {
                     Some(names) => values.set(key.path, names.join(LIST_SEPARATOR), field.node_origin),
-                    None => problems.push(not_a_value(path, &field.node_origin)),
+                    None => problems.push(expected_scalar_problem(path, &field.node_origin)),
                 },
-                Node::List(_) | Node::Mapping(_) => problems.push(not_a_value(path, &field.node_origin)),
+                Node::List(_) | Node::Mapping(_) => {
+                    problems.push(expected_scalar_problem(path, &field.node_origin));
+                }
             }
-        } else if KEYS.iter().any(|key| is_below(key.path, &path)) {
+        } else if KEYS.iter().any(|key| is_nested_under(key.path, &path)) {
             match field.node {
                 Node::Null => {}
                 Node::Mapping(fields) => read_keys(fields, &path, values, problems),
                 Node::Scalar(_) | Node::List(_) => {
-                    problems.push(not_a_mapping(&path, &field.node_origin, KEYS.iter().map(|key| key.path)));
+                    problems.push(expected_mapping_problem(
+                        &path,
+                        &field.node_origin,
+                        KEYS.iter().map(|key| key.path),
+                    ));
                 }
             }
         } else {
@@ -290,14 +296,16 @@ fn read_voter(
                 Node::Scalar(value) => {
                     entries.insert(key, SourcedValue { value, origin: field.node_origin });
                 }
-                Node::List(_) | Node::Mapping(_) => problems.push(not_a_value(full, &field.node_origin)),
+                Node::List(_) | Node::Mapping(_) => {
+                    problems.push(expected_scalar_problem(full, &field.node_origin));
+                }
             }
-        } else if known().any(|key| is_below(key, &path)) {
+        } else if known().any(|key| is_nested_under(key, &path)) {
             match field.node {
                 Node::Null => {}
                 Node::Mapping(fields) => read_voter(fields, label, &path, entries, problems),
                 Node::Scalar(_) | Node::List(_) => {
-                    problems.push(not_a_mapping(&path, &field.node_origin, known()));
+                    problems.push(expected_mapping_problem(&path, &field.node_origin, known()));
                 }
             }
         } else {
@@ -319,11 +327,11 @@ fn join(parent: &str, name: &str) -> String {
 }
 
 /// Whether `path` is a key somewhere below the mapping `parent`.
-fn is_below(path: &str, parent: &str) -> bool {
+fn is_nested_under(path: &str, parent: &str) -> bool {
     path.strip_prefix(parent).is_some_and(|rest| rest.starts_with('.'))
 }
 
-fn not_a_value(path: String, origin: &Origin) -> Problem {
+fn expected_scalar_problem(path: String, origin: &Origin) -> Problem {
     Problem::new(
         path,
         "must be a single value",
@@ -332,9 +340,13 @@ fn not_a_value(path: String, origin: &Origin) -> Problem {
     .at(origin)
 }
 
-fn not_a_mapping<'a>(path: &str, origin: &Origin, known: impl Iterator<Item = &'a str>) -> Problem {
+fn expected_mapping_problem<'a>(
+    path: &str,
+    origin: &Origin,
+    known: impl Iterator<Item = &'a str>,
+) -> Problem {
     let below: Vec<&str> =
-        known.filter(|key| is_below(key, path)).filter_map(|key| key.get(path.len() + 1..)).collect();
+        known.filter(|key| is_nested_under(key, path)).filter_map(|key| key.get(path.len() + 1..)).collect();
     Problem::new(path, "must be a mapping", format!("its valid keys are {}", below.join(", "))).at(origin)
 }
 
@@ -347,9 +359,9 @@ fn unknown_key_problem<'a>(
     // Also suggest the names of mappings, so that `gatez` finds `gates`.
     let candidates: BTreeSet<&str> =
         known.flat_map(|key| key.match_indices('.').map(|(end, _)| &key[..end]).chain([key])).collect();
-    let remedy = keys::nearest(path, candidates).map_or_else(
+    let remedy = keys::most_similar_name(path, candidates).map_or_else(
         || "docs/reference/configuration.md lists all keys".to_owned(),
-        |nearest| format!("the nearest known one is `{nearest}`"),
+        |most_similar_name| format!("the nearest known one is `{most_similar_name}`"),
     );
     Problem::new(full, "is an unknown key", remedy).at(origin)
 }

@@ -29,10 +29,10 @@ const MIN_WAIT: Duration = Duration::from_micros(50);
 /// Wakes a task at an instant of the boot clock, which also counts the time of a suspend.
 pub struct DeadlineTimer {
     timer_queue: Arc<TimerQueue>,
-    armed: Option<Armed>,
+    armed: Option<ArmedDeadline>,
 }
 
-struct Armed {
+struct ArmedDeadline {
     /// The requested instant.
     instant: Moment,
     timer_key: TimerKey,
@@ -66,7 +66,7 @@ impl DeadlineTimer {
     /// The kernel refuses the timer.
     pub async fn wait(&mut self, instant: Moment, now: Moment) -> io::Result<()> {
         // An overdue timer is not armed again, or a steady stream of other events could postpone it for ever.
-        let is_overdue = |armed: &Armed| armed.instant.latest(instant).is_at_or_before(now);
+        let is_overdue = |armed: &ArmedDeadline| armed.instant.latest(instant).is_at_or_before(now);
         if self.armed.as_ref().is_some_and(|armed| armed.instant != instant && !is_overdue(armed)) {
             self.disarm();
         }
@@ -85,12 +85,12 @@ impl DeadlineTimer {
         };
         self.disarm();
         let timer_key = self.timer_queue.add(boot_ns, waker.clone())?;
-        self.armed = Some(Armed { instant, timer_key, waker: waker.clone() });
+        self.armed = Some(ArmedDeadline { instant, timer_key, waker: waker.clone() });
         Poll::Pending
     }
 
     fn disarm(&mut self) {
-        if let Some(Armed { timer_key, .. }) = self.armed.take() {
+        if let Some(ArmedDeadline { timer_key, .. }) = self.armed.take() {
             self.timer_queue.remove(timer_key);
         }
     }

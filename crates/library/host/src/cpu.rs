@@ -6,7 +6,7 @@ use std::sync::Mutex;
 
 /// The minimum number of quota periods in a sample, counting only periods in which the control group ran.
 /// Five periods usually take half a second.
-const MIN_PERIODS: u64 = 5;
+const MIN_PERIODS_PER_SAMPLE: u64 = 5;
 
 const THROTTLING_WARNING: &str =
     "CPU throttling is delaying this process, so the voters may be healthy: raise or remove its CPU limit";
@@ -73,7 +73,7 @@ impl Quota {
         // Do not block on the lock: the caller may be the thread that has to kill the work on time.
         let mut last = LAST_SAMPLE.try_lock().ok()?;
         let new_periods = periods.saturating_sub(last.periods);
-        if new_periods >= MIN_PERIODS {
+        if new_periods >= MIN_PERIODS_PER_SAMPLE {
             let was_mostly_throttled = 2 * throttled.saturating_sub(last.throttled) >= new_periods;
             *last = Sample { periods, throttled, was_mostly_throttled };
         }

@@ -7,11 +7,11 @@ use std::path::Path;
 /// can be read.
 #[must_use]
 pub fn limit() -> Option<u64> {
-    limit_below(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").ok()?)
+    cgroup_memory_limit(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").ok()?)
 }
 
 /// `groups` has lines like `0::/pods/a` in version 2 of control groups, and `4:memory:/pods/a` in version 1.
-fn limit_below(mounts: &Path, groups: &str) -> Option<u64> {
+fn cgroup_memory_limit(mounts: &Path, groups: &str) -> Option<u64> {
     let of_line = |line: &str| {
         let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
         let (mount, file) = match controllers {
@@ -42,10 +42,10 @@ mod tests {
             fs::write(mounts.path().join(path), text).unwrap();
         };
         write("pods/a/memory.max", "max\n");
-        assert_eq!(limit_below(mounts.path(), "0::/pods/a\n"), None);
+        assert_eq!(cgroup_memory_limit(mounts.path(), "0::/pods/a\n"), None);
         write("pods/memory.max", "4096\n");
-        assert_eq!(limit_below(mounts.path(), "0::/pods/a\n"), Some(4096));
+        assert_eq!(cgroup_memory_limit(mounts.path(), "0::/pods/a\n"), Some(4096));
         write("memory/memory.limit_in_bytes", "8192\n");
-        assert_eq!(limit_below(mounts.path(), "5:cpu:/\n4:memory:/docker/b\n0::/\n"), Some(8192));
+        assert_eq!(cgroup_memory_limit(mounts.path(), "5:cpu:/\n4:memory:/docker/b\n0::/\n"), Some(8192));
     }
 }

@@ -91,8 +91,8 @@ impl Candidate {
     /// Makes the candidate assume that the election is free, and request grants without polling first. Call
     /// this before the first [`Candidate::handle`]. The candidate falls back to polling if voters refuse, or
     /// if fewer than a quorum can be free.
-    pub fn expect_free(&mut self, now: Moment, known: &[Option<KnownVoter>]) {
-        self.engine.expect_free(&mut self.voters, now, known);
+    pub fn assume_lease_is_free(&mut self, now: Moment, known: &[Option<KnownVoter>]) {
+        self.engine.assume_lease_is_free(&mut self.voters, now, known);
     }
 
     /// Handles an event. `now` is read after the event happened.
@@ -160,7 +160,7 @@ impl Candidate {
     /// Whether the work has stopped, but the lease is kept until the time promised to a client has passed. Only
     /// `handle` changes this.
     #[must_use]
-    pub fn awaits_release(&self) -> bool {
+    pub fn is_release_delayed_by_promise(&self) -> bool {
         self.engine.releaser().is_waiting()
     }
 
@@ -266,14 +266,14 @@ impl Candidate {
 
     /// The voters whose usual round trip is not known to be longer than `limit`.
     #[must_use]
-    pub fn voters_within(&self, limit: Duration) -> VoterSet {
+    pub fn voters_within_round_trip(&self, limit: Duration) -> VoterSet {
         self.voters.matching(|tracked| tracked.polls.usual_round_trip().is_none_or(|took| took <= limit))
     }
 
     /// Returns `Some` if another election's poll of the voter can replace this leader's poll. The value identifies
     /// the instance of the voter's data that the other poll must have seen. Only `handle` changes this.
     #[must_use]
-    pub fn shares_poll(&self, voter: VoterIndex) -> Option<Instance> {
+    pub fn instance_for_shared_poll(&self, voter: VoterIndex) -> Option<Instance> {
         self.leader()?
             .holds_without_failed_renewal(voter)
             .then(|| shared_polls::stable_data_instance(&self.voters, voter))?
@@ -283,8 +283,9 @@ impl Candidate {
     /// share the polls of all voters and no voter's clock ran ahead. The caller may let this leader sleep
     /// until then, while another leader of the process polls and stays settled.
     #[must_use]
-    pub fn settled_until(&self) -> Option<Moment> {
-        let is_settled = |voter| self.shares_poll(voter).is_some() && !self.voters[voter].clock.ran_ahead();
+    pub fn next_non_poll_deadline(&self) -> Option<Moment> {
+        let is_settled =
+            |voter| self.instance_for_shared_poll(voter).is_some() && !self.voters[voter].clock.ran_ahead();
         self.list().active_voters().iter().all(is_settled).then(|| self.wake.next_except_poll_round())?
     }
 
@@ -292,22 +293,22 @@ impl Candidate {
     /// all polls [can be shared](Self::shares_poll). Sharing saves one call of `handle` per voter. The caller must
     /// pass an event to `handle` afterwards.
     pub fn reuse_shared_polls(&mut self, now: Moment, known: impl Fn(VoterIndex) -> Option<KnownVoter>) {
-        if !self.engine.is_round_due(&self.voters, now) {
+        if !self.engine.is_poll_round_due(&self.voters, now) {
             return;
         }
         for voter in self.list().active_voters().iter() {
-            let same_memory =
-                known(voter).filter(|known| self.shares_poll(voter) == Some(known.memory.instance));
+            let same_memory = known(voter)
+                .filter(|known| self.instance_for_shared_poll(voter) == Some(known.memory.instance));
             let Some(KnownVoter { reading, .. }) = same_memory else { return };
             self.voters[voter].clock.record(&reading);
         }
-        self.engine.skip_round(&self.voters, now);
+        self.engine.skip_poll_round(&self.voters, now);
     }
 
     /// Passes on what the process knows of a voter, just before a poll's response that shows a loss of its data. A leader
     /// that has shared its polls, or polls late, would otherwise overestimate the outage.
-    pub fn share_outage(&mut self, known: &KnownVoter) {
-        self.engine.share_outage(&self.voters, known);
+    pub fn record_known_outage(&mut self, known: &KnownVoter) {
+        self.engine.record_known_outage(&self.voters, known);
     }
 
     /// Whether this leader must poll its only voter to recover the lease, so that the reading in `known` cannot stand in.

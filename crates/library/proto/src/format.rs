@@ -10,7 +10,7 @@ pub const FORMAT_1: u32 = 1;
 
 /// The trust mode that a voter's stored `:format` field stands for, or `None` for an unknown format.
 #[must_use]
-pub fn trust_of_format(format: &str) -> Option<TrustServers> {
+pub fn trust_mode_of_stored_format(format: &str) -> Option<TrustServers> {
     match format {
         "2" => Some(TrustServers::None),
         "2-data" => Some(TrustServers::Data),

@@ -87,7 +87,7 @@ impl FromStr for ServerRunId {
     fn from_str(text: &str) -> Result<Self, Malformed> {
         text.split_once(' ')
             .and_then(|(process, history)| {
-                Some(Self { process: hex_20(process)?, history: hex_20(history)? })
+                Some(Self { process: parse_20_hex_bytes(process)?, history: parse_20_hex_bytes(history)? })
             })
             .ok_or_else(|| Malformed::new("the run", text))
     }
@@ -150,7 +150,7 @@ fn hex_u128(digits: &str) -> Option<u128> {
     is_plain.then(|| u128::from_str_radix(digits, 16).ok()).flatten()
 }
 
-fn hex_20(digits: &str) -> Option<[u8; 20]> {
+fn parse_20_hex_bytes(digits: &str) -> Option<[u8; 20]> {
     let digits: &[u8; 40] = digits.as_bytes().try_into().ok()?;
     let value = |digit: u8| char::from(digit).to_digit(16);
     let mut bytes = [0; 20];

@@ -85,7 +85,7 @@ pub struct ClientLease {
 impl Deadlines {
     /// Caps the deadlines so that the work ends no later than `end`. The fence margin after the work's end is
     /// preserved.
-    pub(crate) fn ending_by(self, end: Moment) -> Self {
+    pub(crate) fn capped_to_end_by(self, end: Moment) -> Self {
         let margin = self.until.leader_elapsed(self.hard);
         Self {
             soft: self.soft.earliest(end),
@@ -240,7 +240,7 @@ impl Lease {
             };
         }
         if let Some(Stopping { drain_deadline, .. }) = self.stopping {
-            claim = Deadlines { soft: self.promised.soft, ..claim.ending_by(drain_deadline) };
+            claim = Deadlines { soft: self.promised.soft, ..claim.capped_to_end_by(drain_deadline) };
         }
         self.promised.latest(claim)
     }
@@ -252,7 +252,7 @@ impl ClientLease {
     /// the whole lease. So if the response has no `reason`, try again with the response to a `keep`.
     #[must_use]
     pub fn begin(sent: Moment, now: Moment, promise: Promise, planted: Mutation) -> Option<Self> {
-        let lease = Self::promised(sent, now, promise, planted);
+        let lease = Self::from_promise(sent, now, promise, planted);
         lease.may_work(now).then_some(lease)
     }
 
@@ -263,7 +263,7 @@ impl ClientLease {
             self.stop_at = self.stop_at.earliest(now);
             return;
         };
-        let new = Self::promised(sent, now, promise, self.planted);
+        let new = Self::from_promise(sent, now, promise, self.planted);
         // Once the client is stopping, accept a later end only if the agent knows of the stop. The agent
         // would otherwise extend the end for ever.
         if !self.has_ended(now) && (self.may_work(now) || promise.reason.is_some()) {
@@ -300,7 +300,7 @@ impl ClientLease {
         self.ends_at
     }
 
-    fn promised(sent: Moment, now: Moment, promise: Promise, planted: Mutation) -> Self {
+    fn from_promise(sent: Moment, now: Moment, promise: Promise, planted: Mutation) -> Self {
         let from = if planted.has(Bug::LeaseFromResponse) { now } else { sent };
         let at =
             |duration: Duration| from.plus(duration.saturating_sub(duration / CLOCK_DRIFT_MARGIN_DIVISOR));

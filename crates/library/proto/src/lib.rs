@@ -34,15 +34,15 @@ pub use event::{
     Action, CandidateSettings, Cooldown, EndReason, Event, Mismatch, Randomness, RequestId, ResetKind,
     ResetPolicy, VoterIndex, VoterView, end_reason_str,
 };
-pub use format::{FORMAT, FORMAT_1, trust_of_format};
+pub use format::{FORMAT, FORMAT_1, trust_mode_of_stored_format};
 pub use list_version::{ListStage, ListVersion, VersionComparison};
 pub use mark::{ClockId, HostClockReading, PollOptions, VoterRenameRequest};
 pub use planted::{Bug, Mutation};
 pub use policy::LeasePolicy;
 pub use record::{
-    Ballot, ClockReading, GROUPS, GrantTerm, Instance, LeaseKey, Malformed, Memory, Observation, Operation,
-    RecordLocation, RecordVersion, Refusal, ServerRunId, ServerUse, Standing, TERM_LIMIT, Term,
-    VersionHighWaterMark, VoterRequest, VoterResponse, hash_bucket_of,
+    Ballot, ClockReading, ELECTION_HASH_BUCKETS, GrantTerm, Instance, LeaseKey, Malformed, Memory,
+    Observation, Operation, RecordLocation, RecordVersion, Refusal, ServerRunId, ServerUse, Standing,
+    TERM_LIMIT, Term, VersionHighWaterMark, VoterRequest, VoterResponse, hash_bucket_of,
 };
 pub use released::ReleasedRecord;
 pub use time::{Moment, Now, nanos, whole_ms};

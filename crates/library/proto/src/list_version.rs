@@ -6,7 +6,7 @@
 
 /// The upper bound of a version number: far above any real number of changes, and low enough that additions
 /// cannot overflow.
-const NUMBER_LIMIT: u32 = 1_000_000_000;
+const VERSION_NUMBER_LIMIT: u32 = 1_000_000_000;
 
 /// Which of the configured lists of voters count for a quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -60,7 +60,7 @@ impl ListVersion {
     /// Formats the version as voters store it: `1 a,b,c`, `2 a,b,c>d,e,f` or `3 d,e,f`.
     #[must_use]
     pub fn text(self, lists: &str) -> String {
-        format!("{} {}", self.number, names(self.stage, lists))
+        format!("{} {}", self.number, voter_names_for_stage(self.stage, lists))
     }
 
     /// Parses a `:voters` value. Returns `None` unless the value names one or both of the caller's `lists`.
@@ -68,7 +68,7 @@ impl ListVersion {
     pub fn parse(text: &str, lists: &str) -> Option<Self> {
         let (number, shown) = Self::split(text)?;
         let mut stages = [ListStage::Present, ListStage::Former, ListStage::Both].into_iter();
-        Some(Self { number, stage: stages.find(|&stage| names(stage, lists) == shown)? })
+        Some(Self { number, stage: stages.find(|&stage| voter_names_for_stage(stage, lists) == shown)? })
     }
 
     /// Splits a `:voters` value into its number and its lists, without comparing the lists with any
@@ -76,7 +76,7 @@ impl ListVersion {
     #[must_use]
     pub fn split(text: &str) -> Option<(u32, &str)> {
         let (digits, lists) = text.split_once(' ')?;
-        let number = digits.parse().ok().filter(|&number| number < NUMBER_LIMIT)?;
+        let number = digits.parse().ok().filter(|&number| number < VERSION_NUMBER_LIMIT)?;
         matches!(digits.as_bytes(), [b'1'..=b'9', ..]).then_some((number, lists))
     }
 
@@ -85,7 +85,7 @@ impl ListVersion {
     pub fn compare(self, shown: &str, lists: &str) -> VersionComparison {
         match Self::parse(shown, lists) {
             Some(theirs) if theirs == self => VersionComparison::Same,
-            Some(theirs) if theirs.number < self.number && !self.would_undo(theirs) => {
+            Some(theirs) if theirs.number < self.number && !self.would_revert_voter_change(theirs) => {
                 VersionComparison::Earlier
             }
             Some(theirs) if theirs.number > self.number => VersionComparison::Later(theirs),
@@ -96,12 +96,12 @@ impl ListVersion {
     /// Whether going from `before` to this version would revert a change of voters that has begun or completed. A
     /// higher number alone does not make that safe: numbers begin again at 1 after all voters have lost their data.
     #[must_use]
-    pub fn would_undo(self, before: Self) -> bool {
+    pub fn would_revert_voter_change(self, before: Self) -> bool {
         self.stage == ListStage::Former && before.stage != ListStage::Former && before.number > 1
     }
 }
 
-fn names(stage: ListStage, lists: &str) -> &str {
+fn voter_names_for_stage(stage: ListStage, lists: &str) -> &str {
     match (stage, lists.split_once('>')) {
         (ListStage::Former, Some((former, _))) => former,
         (ListStage::Present, Some((_, present))) => present,

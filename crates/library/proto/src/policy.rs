@@ -28,7 +28,7 @@ impl LeasePolicy {
     /// Whether the candidate waits only briefly for silent voters before an epoch reset, because its process
     /// may exit within a voter timeout.
     #[must_use]
-    pub const fn resets_early(self) -> bool {
+    pub const fn shortens_wait_before_epoch_reset(self) -> bool {
         matches!(self, Self::Lock)
     }
 

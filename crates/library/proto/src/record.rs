@@ -16,7 +16,7 @@ pub const TERM_LIMIT: Term = 1 << 53;
 
 /// The number of hash buckets (*groups*) of election names. When a voter removes a released record, it keeps only a
 /// summary for the record's bucket.
-pub const GROUPS: u16 = 4096;
+pub const ELECTION_HASH_BUCKETS: u16 = 4096;
 
 /// The hash bucket of an election's name. Every program that uses a voter must compute the same bucket.
 #[must_use]
@@ -25,7 +25,7 @@ pub fn hash_bucket_of(election: &str) -> u16 {
     let hash = election
         .bytes()
         .fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
-    let folded = (hash ^ (hash >> 12) ^ (hash >> 24)) % u32::from(GROUPS);
+    let folded = (hash ^ (hash >> 12) ^ (hash >> 24)) % u32::from(ELECTION_HASH_BUCKETS);
     u16::try_from(folded).unwrap_or_default()
 }
 

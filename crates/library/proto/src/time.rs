@@ -52,14 +52,14 @@ impl Moment {
     /// Time since `earlier` as a leader must count it: the larger of the two clocks; zero if `earlier` is later.
     #[must_use]
     pub fn leader_elapsed(self, earlier: Self) -> Duration {
-        let (boot, raw) = self.differences(earlier);
+        let (boot, raw) = self.boot_and_raw_elapsed_ns(earlier);
         Duration::from_nanos(boot.max(raw))
     }
 
     /// Time since `earlier` as an observer must count it: the smaller of the two clocks; zero if `earlier` is later.
     #[must_use]
     pub fn observer_elapsed(self, earlier: Self) -> Duration {
-        let (boot, raw) = self.differences(earlier);
+        let (boot, raw) = self.boot_and_raw_elapsed_ns(earlier);
         Duration::from_nanos(boot.min(raw))
     }
 
@@ -78,7 +78,7 @@ impl Moment {
     }
 
     /// The time since the boot clock last showed `phase` plus a multiple of `interval`.
-    pub(super) fn since_multiple(self, interval: Duration, phase: Duration) -> Duration {
+    pub(super) fn time_since_interval_boundary(self, interval: Duration, phase: Duration) -> Duration {
         let interval_ns = nanos(interval).max(1);
         let shift = interval_ns - nanos(phase) % interval_ns;
         Duration::from_nanos(self.boot_ns.wrapping_add(shift) % interval_ns)
@@ -103,11 +103,11 @@ impl Moment {
 
     /// Nanoseconds since `earlier` on the clock that counted more; 0 if `earlier` is later on both.
     pub(super) fn ns_since(self, earlier: Self) -> u64 {
-        let (boot, raw) = self.differences(earlier);
+        let (boot, raw) = self.boot_and_raw_elapsed_ns(earlier);
         boot.max(raw)
     }
 
-    fn differences(self, earlier: Self) -> (u64, u64) {
+    fn boot_and_raw_elapsed_ns(self, earlier: Self) -> (u64, u64) {
         (self.boot_ns.saturating_sub(earlier.boot_ns), self.raw_ns.saturating_sub(earlier.raw_ns))
     }
 }
@@ -143,7 +143,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn leader_uses_faster_clock_and_observer_slower() {
+    fn elapsed_time_uses_faster_clock_for_leader_and_slower_for_observer() {
         let start = Moment::from_nanos(1_000, 2_000);
         let later = Moment::from_nanos(1_500, 2_300);
         assert_eq!(later.leader_elapsed(start), Duration::from_nanos(500));

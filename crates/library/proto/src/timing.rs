@@ -18,7 +18,7 @@ pub const DEFAULT_TTL: Duration = Duration::from_secs(10);
 const RATE_ERROR_PER_MILLE: u32 = 5;
 /// The margin that leader and observer each allow for the error of reading a clock, and for servers that
 /// count whole milliseconds.
-const GRANULARITY: Duration = Duration::from_millis(2);
+const CLOCK_GRANULARITY_MARGIN: Duration = Duration::from_millis(2);
 /// The target time between a process's polls of one voter, over all elections in which it stands by. That makes 2000
 /// polls a second, a tenth of what a voter can answer. The time is shorter if an election would otherwise be polled
 /// less often than leaders renew.
@@ -31,14 +31,14 @@ const MAX_STANDBY_INTERVAL_FACTOR: u128 = 4;
 /// − 2ρ) − 2 ms.
 #[must_use]
 pub fn leader_validity(ttl: Duration) -> Duration {
-    (ttl * (1000 - 2 * RATE_ERROR_PER_MILLE) / 1000).saturating_sub(GRANULARITY)
+    (ttl * (1000 - 2 * RATE_ERROR_PER_MILLE) / 1000).saturating_sub(CLOCK_GRANULARITY_MARGIN)
 }
 
 /// How long a record with this TTL must stay unchanged before another candidate may take the lease. In
 /// protocol.md: O = L·(1 + 2ρ) + 2 ms.
 #[must_use]
 pub fn observer_wait(ttl: Duration) -> Duration {
-    ttl * (1000 + 2 * RATE_ERROR_PER_MILLE) / 1000 + GRANULARITY
+    ttl * (1000 + 2 * RATE_ERROR_PER_MILLE) / 1000 + CLOCK_GRANULARITY_MARGIN
 }
 
 /// How long the work may take to stop when leadership is being lost, unless configured: three tenths of the
@@ -131,14 +131,14 @@ impl Timing {
     pub(super) fn first_renewal(&self, now: Moment, ballot: Ballot) -> Moment {
         let turns = self.standby_interval.as_nanos() / self.observe_interval.as_nanos().max(1);
         let later = u32::try_from(ballot.0 % turns.max(1)).unwrap_or_default();
-        self.tick(now, self.renew_interval.saturating_sub(self.observe_interval * later))
+        self.nearest_poll_time(now, self.renew_interval.saturating_sub(self.observe_interval * later))
     }
 
     /// The regular polling instant that is nearest to `now` plus `after`.
-    pub(super) fn tick(&self, now: Moment, after: Duration) -> Moment {
+    pub(super) fn nearest_poll_time(&self, now: Moment, after: Duration) -> Moment {
         let interval = self.observe_interval;
         let latest = now.plus(after + interval / 2);
-        latest.minus(latest.since_multiple(interval, self.phase))
+        latest.minus(latest.time_since_interval_boundary(interval, self.phase))
     }
 }
 

@@ -101,7 +101,7 @@ impl VoterList {
 
     /// The voters that count for a quorum at this version.
     #[must_use]
-    pub fn deciding(self) -> VoterSet {
+    pub fn voters_counted_for_quorum(self) -> VoterSet {
         let [one, other] = self.lists();
         one.with(other)
     }
@@ -151,7 +151,7 @@ impl VoterList {
     }
 
     /// Goes through `values` in order, and returns the value of the voter that completes a quorum.
-    pub fn at_quorum<T>(self, values: impl IntoIterator<Item = (VoterIndex, T)>) -> Option<T> {
+    pub fn value_completing_quorum<T>(self, values: impl IntoIterator<Item = (VoterIndex, T)>) -> Option<T> {
         let mut voters = VoterSet::EMPTY;
         values.into_iter().find_map(|(voter, value)| {
             voters.insert(voter);
@@ -159,9 +159,9 @@ impl VoterList {
         })
     }
 
-    /// Like [`Self::at_quorum`], with the values sorted by `key`. Does not allocate, because the core calls
+    /// Like [`Self::value_completing_quorum`], with the values sorted by `key`. Does not allocate, because the core calls
     /// this method at each step.
-    pub fn at_quorum_by_key<T: Copy, K: Ord>(
+    pub fn value_completing_quorum_by_key<T: Copy, K: Ord>(
         self,
         values: impl IntoIterator<Item = (VoterIndex, T)>,
         key: impl Fn(&T) -> K,
@@ -174,7 +174,7 @@ impl VoterList {
             count += 1;
         }
         sorted[..count].sort_unstable_by_key(|(_, value)| key(value));
-        self.at_quorum(sorted[..count].iter().copied())
+        self.value_completing_quorum(sorted[..count].iter().copied())
     }
 
     /// The lists that count for a quorum. A single list is returned twice.

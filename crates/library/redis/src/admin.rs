@@ -17,7 +17,7 @@ use super::{Scope, Voter, format_1};
 pub use self::names::ScannedElections;
 use self::names::election_of;
 pub(crate) use self::survey::Owner;
-use self::survey::surveyed;
+use self::survey::parse_survey_header;
 pub use self::survey::{Fingerprint, Survey, SurveyedKey, SurveyedRecord};
 
 /// The maximum number of elections that one script call reads or removes.
@@ -40,7 +40,7 @@ pub struct Admin<'a> {
 
 /// The connections that are subscribed to the release notifications of some elections.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Listeners {
+pub struct ReleaseSubscribers {
     /// How many subscribers certainly use the voter's database. With several elections, the largest count.
     pub own: u64,
     /// The server's other databases that may use the same key prefix, and so may account for further
@@ -76,13 +76,13 @@ impl Admin<'_> {
         let elections: Vec<&str> = elections.into_iter().collect();
         let mut survey: Option<Survey> = None;
         for page in elections.chunks(ELECTIONS_PER_SCRIPT) {
-            let counts_writes = if is_complete { "0" } else { "1" };
-            let response = self.run_admin(&SURVEY, page, &[counts_writes]).await?;
+            let changes_on_any_write = if is_complete { "0" } else { "1" };
+            let response = self.run_admin(&SURVEY, page, &[changes_on_any_write]).await?;
             let malformed = || VoterError::new(VoterErrorKind::Malformed);
             let (head, rest) = response.split_at_checked(11).ok_or_else(malformed)?;
             let survey = match &mut survey {
                 Some(survey) => survey,
-                None => survey.insert(surveyed(head, is_complete).ok_or_else(malformed)?),
+                None => survey.insert(parse_survey_header(head, is_complete).ok_or_else(malformed)?),
             };
             for (election, fields) in page.iter().zip(rest.chunks_exact(10)) {
                 survey.add(election, fields, *election == self.scope.election());
@@ -119,7 +119,9 @@ impl Admin<'_> {
         let before = format!("{}{{", self.scope.prefix());
         let after = format!("}}:{}", format_1::KEY_SUFFIX);
         let pattern = format!("{before}*{after}");
-        let keys = self.pages(async |connection, cursor| connection.keys(&pattern, cursor).await).await?;
+        let keys = self
+            .collect_scan_pages(async |connection, cursor| connection.keys(&pattern, cursor).await)
+            .await?;
         let names = keys.iter().filter_map(|key| key.strip_prefix(&before)?.strip_suffix(&after));
         Ok(names.map(str::to_owned).collect())
     }
@@ -131,7 +133,9 @@ impl Admin<'_> {
     /// Fails if a request fails. Without permission for `HSCAN`, the error is [`VoterErrorKind::NoPerm`].
     pub async fn records(self) -> Result<Vec<(String, SurveyedRecord)>, VoterError> {
         let memory = self.scope.memory_key();
-        let fields = self.pages(async |connection, cursor| connection.fields(memory, cursor).await).await?;
+        let fields = self
+            .collect_scan_pages(async |connection, cursor| connection.fields(memory, cursor).await)
+            .await?;
         let record = |pair: &[String]| {
             let [field, text] = pair else { return None };
             Some((field.strip_prefix('=')?.to_owned(), SurveyedRecord::from_field(text)))
@@ -174,7 +178,7 @@ impl Admin<'_> {
     pub async fn listeners<'a>(
         self,
         elections: impl IntoIterator<Item = &'a str>,
-    ) -> Result<Listeners, VoterError> {
+    ) -> Result<ReleaseSubscribers, VoterError> {
         let channels: Vec<String> =
             elections.into_iter().map(|election| self.scope.key(election, "hint")).collect();
         let all = self
@@ -183,12 +187,12 @@ impl Admin<'_> {
             .await?;
         let others = if all == 0 { Vec::new() } else { self.other_databases().await };
         if others.is_empty() {
-            return Ok(Listeners { own: all, other_databases: others });
+            return Ok(ReleaseSubscribers { own: all, other_databases: others });
         }
         let Ok(clients) =
             self.voter.with_connection(self.timeout, async |connection| connection.subscribers().await).await
         else {
-            return Ok(Listeners { own: 0, other_databases: others });
+            return Ok(ReleaseSubscribers { own: 0, other_databases: others });
         };
         // Count subscribers by database, because `CLIENT LIST` does not show which channels a client has subscribed to.
         let count = |databases: &[u32]| {
@@ -197,8 +201,8 @@ impl Admin<'_> {
             fields.filter(|database| databases.contains(database)).count() as u64
         };
         Ok(match count(&[self.voter.settings().endpoint.database]) {
-            0 => Listeners::default(),
-            _ => Listeners { own: all.saturating_sub(count(&others)), other_databases: others },
+            0 => ReleaseSubscribers::default(),
+            _ => ReleaseSubscribers { own: all.saturating_sub(count(&others)), other_databases: others },
         })
     }
 
@@ -237,16 +241,16 @@ impl Admin<'_> {
     ///
     /// Fails if a request fails. Unless the server is a replica, part of the data may have been removed.
     pub async fn remove(self, fingerprint: &Fingerprint) -> Result<Removal, VoterError> {
-        let flag = if fingerprint.counts_writes { "1" } else { "0" };
+        let flag = if fingerprint.changes_on_any_write { "1" } else { "0" };
         let close = ["close", &fingerprint.memory, &fingerprint.memory];
         let closed = self.run_admin(&REMOVE, &[], &[&[flag][..], &close].concat()).await?;
-        let [_, run] = closed.as_slice() else { return removal(&closed) };
-        let is_changed = !fingerprint.counts_writes
+        let [_, run] = closed.as_slice() else { return parse_removal(&closed) };
+        let is_changed = !fingerprint.changes_on_any_write
             && self.read_record_fields().await?.unwrap_or_default() != fingerprint.fields
             || self.remove_elections(fingerprint).await? == Removal::Changed;
         let step = if is_changed { "open" } else { "finish" };
         let arguments = ["0", step, &fingerprint.memory, run];
-        let outcome = removal(&self.run_admin(&REMOVE, &[], &arguments).await?)?;
+        let outcome = parse_removal(&self.run_admin(&REMOVE, &[], &arguments).await?)?;
         if outcome == Removal::Removed && !run.is_empty() {
             self.remove_notes().await?;
         }
@@ -275,7 +279,7 @@ impl Admin<'_> {
             let (names, stamps): (Vec<&str>, Vec<&str>) = page.iter().copied().unzip();
             let arguments = [&["0", "elections", &fingerprint.memory][..], &stamps].concat();
             let response = self.run_admin(&REMOVE, &names, &arguments).await?;
-            if removal(&response)? == Removal::Changed {
+            if parse_removal(&response)? == Removal::Changed {
                 outcome = Removal::Changed;
             }
         }
@@ -286,18 +290,20 @@ impl Admin<'_> {
     /// not run `HSCAN`.
     async fn read_record_fields(self) -> Result<Option<BTreeMap<String, String>>, VoterError> {
         let memory = self.scope.memory_key();
-        let fields =
-            match self.pages(async |connection, cursor| connection.fields(memory, cursor).await).await {
-                Err(error) if error.kind == VoterErrorKind::NoPerm => return Ok(None),
-                fields => fields?,
-            };
+        let fields = match self
+            .collect_scan_pages(async |connection, cursor| connection.fields(memory, cursor).await)
+            .await
+        {
+            Err(error) if error.kind == VoterErrorKind::NoPerm => return Ok(None),
+            fields => fields?,
+        };
         let pairs = fields.chunks_exact(2).filter_map(|pair| <&[String; 2]>::try_from(pair).ok());
         let is_record = |[field, _]: &&[String; 2]| field.starts_with('=') || field.starts_with(":rest:");
         Ok(Some(pairs.filter(is_record).cloned().map(<(String, String)>::from).collect()))
     }
 
     /// Collects all pages of a cursor-based scan. The timeout applies to each page.
-    async fn pages(
+    async fn collect_scan_pages(
         self,
         page: impl AsyncFn(&VoterConnection, &str) -> Result<(String, Vec<String>), VoterError>,
     ) -> Result<Vec<String>, VoterError> {
@@ -339,7 +345,7 @@ impl Admin<'_> {
     }
 }
 
-fn removal(response: &[String]) -> Result<Removal, VoterError> {
+fn parse_removal(response: &[String]) -> Result<Removal, VoterError> {
     match response.first().map(String::as_str) {
         Some("removed") => Ok(Removal::Removed),
         Some("changed") => Ok(Removal::Changed),

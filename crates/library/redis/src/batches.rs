@@ -34,7 +34,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::unconstrained;
 
-use self::queue::{Queue, QueuedRequest, is_shared};
+use self::queue::{Queue, QueuedRequest, is_multi_request};
 use super::error::{VoterError, VoterErrorKind};
 use super::lanes::{Lane, PerLane};
 use super::redis::VoterConnection;
@@ -46,7 +46,7 @@ const SLOW_RESPONSE_TIMEOUT_DIVISOR: u32 = 4;
 /// executes a batch of some tens of requests.
 const LOW_LATENCY_ROUND_TRIP: Duration = Duration::from_millis(1);
 
-/// The maximum length of [`Queue::released`], which could otherwise grow forever under constant load. The value
+/// The maximum length of [`Queue::released_ballots`], which could otherwise grow forever under constant load. The value
 /// is larger than the number of releases that are requested while even the slowest command is in flight.
 const MAX_RELEASED_BALLOTS: usize = 1 << 16;
 
@@ -74,7 +74,7 @@ pub(super) enum PendingReply {
     /// The request is queued, and will be sent in a batch.
     Waiting(oneshot::Receiver<ScriptReply>),
     /// The request is sent alone, once this future is polled.
-    Alone(Pin<Box<dyn Future<Output = ScriptReply> + Send>>),
+    Unbatched(Pin<Box<dyn Future<Output = ScriptReply> + Send>>),
 }
 
 /// An error does not prove that the request had no effect: the server may have executed it.
@@ -87,7 +87,7 @@ impl Future for PendingReply {
             Self::Waiting(reply) => {
                 Pin::new(reply).poll(context).map(|reply| reply.unwrap_or_else(unreachable))
             }
-            Self::Alone(reply) => reply.as_mut().poll(context),
+            Self::Unbatched(reply) => reply.as_mut().poll(context),
         }
     }
 }
@@ -98,12 +98,12 @@ impl VoterConnection {
         let (reply, starts_batch) = {
             let mut state = queue.lock();
             if let Operation::Release { ballot } = scoped.request.operation
-                && state.shared > 0
+                && state.batches_in_flight > 0
             {
-                if state.released.len() == MAX_RELEASED_BALLOTS {
-                    state.released.drain(..MAX_RELEASED_BALLOTS / 2);
+                if state.released_ballots.len() == MAX_RELEASED_BALLOTS {
+                    state.released_ballots.drain(..MAX_RELEASED_BALLOTS / 2);
                 }
-                state.released.push(ballot);
+                state.released_ballots.push(ballot);
             }
             let may_send = state.may_send_command();
             let is_only_one = state.in_flight == 0;
@@ -113,7 +113,7 @@ impl VoterConnection {
             if may_send && is_only_one && !matches!(scoped.request.operation, Operation::Observe { .. }) {
                 drop(state);
                 let unsent = SendOrderGuard(queue.clone());
-                return PendingReply::Alone(Box::pin(
+                return PendingReply::Unbatched(Box::pin(
                     InFlightPermit::new(&queue, &[]).send_single(scoped, unsent),
                 ));
             }
@@ -153,7 +153,7 @@ impl VoterConnection {
             let delay = queue.local_send_delay(now).saturating_sub(delay_before);
             let owed = (timeout + delay).saturating_sub(now.leader_elapsed(began)).min(delay);
             let is_since = |moment: Option<Moment>| moment.is_some_and(|moment| began.is_before(moment));
-            let is_undecided = is_since(queue.last_backlog) && !is_since(queue.timed_out);
+            let is_undecided = is_since(queue.last_backlog) && !is_since(queue.last_timeout_at);
             let rest = queue.timeout_left_since_response(timeout).or(is_undecided.then_some(timeout / 2));
             rest.or((!owed.is_zero()).then_some(owed))
         }
@@ -192,8 +192,8 @@ fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
 /// A permit for one command in flight. Dropping the permit sends queued requests.
 struct InFlightPermit {
     queue: QueueHandle,
-    /// Whether the command has several requests, and so counts in [`Queue::shared`].
-    is_shared: bool,
+    /// Whether the command has several requests, and so counts in [`Queue::batches_in_flight`].
+    is_multi_request: bool,
     /// Requests to send again, with the server's error.
     refused: Vec<(QueuedRequest, ScriptReply)>,
 }
@@ -211,13 +211,13 @@ impl Drop for SendOrderGuard {
 
 impl InFlightPermit {
     fn new(queue: &QueueHandle, batch: &[QueuedRequest]) -> Self {
-        Self { queue: queue.clone(), is_shared: is_shared(batch), refused: Vec::new() }
+        Self { queue: queue.clone(), is_multi_request: is_multi_request(batch), refused: Vec::new() }
     }
 
     async fn send_single(self, scoped: ScopedRequest, unsent: SendOrderGuard) -> ScriptReply {
         let responses = submit(self.queue.connection.request(slice::from_ref(&scoped)), unsent).await?;
         let received = clock::now().at;
-        self.queue.lock().responded = Some(received);
+        self.queue.lock().last_response_at = Some(received);
         Ok((responses.into_iter().next().unwrap_or_default(), received))
     }
 
@@ -225,7 +225,7 @@ impl InFlightPermit {
     async fn collect_and_send(mut self, unsent: SendOrderGuard) {
         tokio::task::yield_now().await;
         let batch = self.queue.lock().next();
-        self.is_shared = is_shared(&batch);
+        self.is_multi_request = is_multi_request(&batch);
         if !batch.is_empty() {
             self.take(batch, unsent).await;
         }
@@ -254,7 +254,7 @@ impl InFlightPermit {
             |reply: &ScriptReply| reply.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm);
         // Resend the requests one by one if a permission is missing. The server refuses the whole batch, even if
         // the permission concerns the keys of only one election.
-        let is_refused = self.is_shared && responses.iter().any(is_permission_error);
+        let is_refused = self.is_multi_request && responses.iter().any(is_permission_error);
         for ((scoped, (timeout, reply_to)), reply) in scoped.into_iter().zip(callers).zip(responses) {
             if is_refused {
                 self.refused.push((
@@ -277,13 +277,13 @@ impl InFlightPermit {
             timeout::within(sent, sent, limit, pin!(connection.request(scoped)), timeout_extension).await;
         let received = clock::now().at;
         if responses.is_err() {
-            self.queue.lock().timed_out = Some(received);
+            self.queue.lock().last_timeout_at = Some(received);
         }
         match responses.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout))) {
             Ok(responses) => {
                 let round_trip = connection.liveness.round_trip();
                 let mut state = self.queue.lock();
-                state.responded = Some(received);
+                state.last_response_at = Some(received);
                 state.is_slow =
                     received.leader_elapsed(sent) > round_trip + limit / SLOW_RESPONSE_TIMEOUT_DIVISOR;
                 state.prefers_larger_batches =
@@ -301,12 +301,12 @@ impl Drop for InFlightPermit {
         let refused = std::mem::take(&mut self.refused);
         let mut state = self.queue.lock();
         let (cancelled, again): (Vec<_>, Vec<_>) =
-            refused.into_iter().partition(|(waiting, _)| waiting.is_grant_of(&state.released));
+            refused.into_iter().partition(|(waiting, _)| waiting.is_grant_of(&state.released_ballots));
         state.requeue(again.into_iter().map(|(waiting, _)| waiting));
-        if self.is_shared {
-            state.shared -= 1;
-            if state.shared == 0 {
-                state.released.clear();
+        if self.is_multi_request {
+            state.batches_in_flight -= 1;
+            if state.batches_in_flight == 0 {
+                state.released_ballots.clear();
             }
         }
         state.in_flight -= 1;

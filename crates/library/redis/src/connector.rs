@@ -114,9 +114,10 @@ impl Connector {
     }
 
     /// When the server, or one of its Sentinels or cluster nodes, last responded to a step of connecting.
-    pub(super) fn last_step(&self) -> Moment {
-        let of_members = self.kind.members().into_iter().flat_map(|members| members.last_steps());
-        of_members.fold(self.dialer.last_step(), Moment::latest)
+    pub(super) fn last_connect_progress(&self) -> Moment {
+        let of_members =
+            self.kind.members().into_iter().flat_map(|members| members.last_connect_progress_times());
+        of_members.fold(self.dialer.last_connect_progress(), Moment::latest)
     }
 
     /// Opens a connection that is ready for requests. If the voter has Sentinels or cluster nodes, first asks
@@ -139,7 +140,7 @@ impl Connector {
                 self.is_cluster.store(false, Ordering::Relaxed);
             }
         })?;
-        self.dialer.record_step();
+        self.dialer.record_connect_progress();
         let primary = named.witness_report.primary.clone();
         let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
         let run_id = Arc::new(Mutex::new(named.run_id.clone()));
@@ -175,9 +176,9 @@ impl Connector {
             .authenticator
             .log_in(&self.settings, &self.dialer, address, command_timeout, on_push)
             .await?;
-        self.dialer.record_step();
+        self.dialer.record_connect_progress();
         let mode = connection.hello().await?;
-        self.dialer.record_step();
+        self.dialer.record_connect_progress();
         if mode != self.kind.mode() {
             if matches!(self.kind, ServerKind::Standalone) && mode == "cluster" {
                 self.is_cluster.store(true, Ordering::Relaxed);
@@ -197,7 +198,7 @@ impl Connector {
         }
         if matches!(self.kind, ServerKind::Standalone | ServerKind::DiscoveredPrimary(_)) {
             connection.select(&self.settings.endpoint).await?;
-            self.dialer.record_step();
+            self.dialer.record_connect_progress();
             connection.prepare_for_voting(primary_info).await?;
         }
         let connection = Arc::new(connection);

@@ -25,7 +25,7 @@ pub(super) async fn read<T: Send + 'static>(
     reader: fn(&Path) -> Result<T, FileError>,
 ) -> Result<T, String> {
     let hangs = || format!("{} cannot be read in time: check whether its file system hangs", file.display());
-    let Some(in_flight) = begin(file) else { return Err(hangs()) };
+    let Some(in_flight) = try_register_read(file) else { return Err(hangs()) };
     let path = file.to_owned();
     let reading = tokio::task::spawn_blocking(move || {
         let read = reader(&path);
@@ -41,7 +41,7 @@ pub(super) async fn read<T: Send + 'static>(
 
 /// Registers a read of `file`, and returns its guard. Returns `None` if too many reads of the file are
 /// unfinished.
-fn begin(file: &Path) -> Option<Arc<()>> {
+fn try_register_read(file: &Path) -> Option<Arc<()>> {
     let mut in_flight = IN_FLIGHT.lock().unwrap_or_else(PoisonError::into_inner);
     in_flight.retain(|_, reads| reads.strong_count() > 0);
     let others = in_flight.get(file).and_then(Weak::upgrade);

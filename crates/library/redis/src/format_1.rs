@@ -49,7 +49,7 @@ pub(super) fn candidate_elections_in_hash(fields: &BTreeMap<String, String>) -> 
 impl Survey {
     /// Whether this election has a holder in a record of format 1.
     #[must_use]
-    pub fn is_held_in_format_1(&self, election: &str) -> bool {
+    pub fn has_holder_in_format_1_record(&self, election: &str) -> bool {
         self.old.held.contains(election)
     }
 
@@ -57,8 +57,8 @@ impl Survey {
     /// is recognized by what it also stores at the voter: a lower bound for terms, and a hash field for the
     /// election.
     #[must_use]
-    pub fn is_held_by_format_1(&self, election: &str) -> bool {
+    pub fn holder_supports_only_format_1(&self, election: &str) -> bool {
         let lacks_field = self.is_complete && !self.has_field_for(election);
-        self.is_held_in_format_1(election) && (!self.has_floor || lacks_field)
+        self.has_holder_in_format_1_record(election) && (!self.has_floor || lacks_field)
     }
 }

@@ -72,7 +72,7 @@ pub(super) struct PrimaryLocator {
     /// callers.
     next: Mutex<Option<(watch::Receiver<Option<PrimaryResult>>, Duration)>>,
     /// Serializes queries: locked from the sending of a query until its result is known.
-    turn: tokio::sync::Mutex<()>,
+    query_lock: tokio::sync::Mutex<()>,
     /// The last accepted response of a cluster whose URL names fewer than three nodes. Kept for the addresses of
     /// the other nodes.
     last: Mutex<Option<Arc<MemberInfo>>>,
@@ -118,7 +118,7 @@ impl PrimaryLocator {
             credentials,
             configured: Vec::new(),
             next: Mutex::default(),
-            turn: tokio::sync::Mutex::default(),
+            query_lock: tokio::sync::Mutex::default(),
             last: Mutex::default(),
         };
         new.configured = new.group.members().map(|address| new.member(address)).collect();
@@ -152,8 +152,8 @@ impl PrimaryLocator {
     }
 
     /// When each configured Sentinel or node last responded to a step of connecting.
-    pub(super) fn last_steps(&self) -> impl Iterator<Item = quorate_proto::Moment> {
-        self.configured.iter().map(|member| member.root.connector.dialer.last_step())
+    pub(super) fn last_connect_progress_times(&self) -> impl Iterator<Item = quorate_proto::Moment> {
+        self.configured.iter().map(|member| member.root.connector.dialer.last_connect_progress())
     }
 
     /// Asks the Sentinels or nodes for the current primary.
@@ -163,7 +163,7 @@ impl PrimaryLocator {
 
     /// Why the Sentinels that the URL does not name cannot be queried. While this is `Some`, a single Sentinel
     /// determines the primary.
-    pub(super) fn hidden(&self) -> Option<VoterError> {
+    pub(super) fn sentinel_discovery_error(&self) -> Option<VoterError> {
         if let WitnessSource::Discovered(discovered) = &*lock(&self.rule) {
             discovered.hidden.clone()
         } else {
@@ -195,17 +195,17 @@ impl PrimaryLocator {
     /// may still raise the highest known configuration epoch (failover counter).
     async fn query_all(self: Arc<Self>, verdict: watch::Sender<Option<PrimaryResult>>) {
         tokio::task::yield_now().await;
-        let mut turn = tokio::time::timeout(MAX_QUEUE_TIME, self.turn.lock()).await.ok();
+        let mut query_lock = tokio::time::timeout(MAX_QUEUE_TIME, self.query_lock.lock()).await.ok();
         let Some((_, timeout)) = lock(&self.next).take() else { return };
         // The query times out before the waiting requests do, so that their error can say which Sentinels or
         // nodes have failed.
         let mut query = WitnessQuery::send(&self, timeout * 4 / 5);
         while query.advance().await {
-            if let Some(named) = query.named()
+            if let Some(named) = query.response_naming_primary()
                 && verdict.borrow().is_none()
             {
                 verdict.send_replace(Some(Ok(Arc::new(named.clone()))));
-                drop(turn.take());
+                drop(query_lock.take());
             }
         }
         if verdict.borrow().is_none() {
@@ -238,7 +238,7 @@ impl PrimaryLocator {
         let members = self.configured.iter().cloned().chain(others);
         let mut queries: FuturesUnordered<_> =
             members.map(|member| self.send_request(member, None, limit)).collect();
-        while self.newest_of_cluster(&responses, last.as_deref()).is_none()
+        while self.newest_response_from_same_cluster(&responses, last.as_deref()).is_none()
             && let Some(response) = queries.next().await
         {
             responses.push(response);
@@ -255,23 +255,25 @@ impl PrimaryLocator {
         if responses.iter().filter(|response| is_standalone(response)).count() >= self.configured.len() {
             return Err(not_a_cluster_node_error());
         }
-        let named =
-            self.newest_of_cluster(&responses, last.as_deref()).ok_or_else(|| self.failure(&responses))?;
+        let named = self
+            .newest_response_from_same_cluster(&responses, last.as_deref())
+            .ok_or_else(|| self.failure(&responses))?;
         Ok(Arc::clone(lock(&self.last).insert(Arc::new(named.clone()))))
     }
 
     /// Picks the newest response from this cluster. A remembered address may now belong to another cluster.
     /// So a remembered node counts only if it knows a node that a configured node knows, too. If no
     /// configured node responds, the previous result serves for that comparison.
-    fn newest_of_cluster<'a>(
+    fn newest_response_from_same_cluster<'a>(
         &self,
         responses: &'a [MemberResponse],
         last: Option<&MemberInfo>,
     ) -> Option<&'a MemberInfo> {
         let ours =
-            newest(responses.iter().filter(|response| self.is_configured(&response.address))).or(last)?;
+            newest_member_info(responses.iter().filter(|response| self.is_configured(&response.address)))
+                .or(last)?;
         let is_ours = |id: &String| *id == ours.witness_report.witness || ours.ids.contains(id);
-        newest(responses.iter().filter(|MemberResponse { address, result, .. }| {
+        newest_member_info(responses.iter().filter(|MemberResponse { address, result, .. }| {
             self.is_configured(address)
                 || result.as_ref().is_ok_and(|response| response.ids.iter().any(is_ours))
         }))
@@ -353,13 +355,13 @@ impl PrimaryLocator {
         let (responses, named) = if self.group.has_witnesses() {
             let mut query = WitnessQuery::send(self, timeout);
             while query.advance().await {}
-            let named = query.named().cloned();
+            let named = query.response_naming_primary().cloned();
             (query.into_distinct_responses(), named)
         } else {
             let queries =
                 self.configured.iter().map(|member| self.send_request(member.clone(), None, timeout));
             let responses = join_all(queries).await;
-            let named = newest(&responses).cloned();
+            let named = newest_member_info(&responses).cloned();
             (responses, named)
         };
         let witnesses = lock(&self.rule).witnesses().count();
@@ -368,12 +370,12 @@ impl PrimaryLocator {
             verdict: named.ok_or_else(|| self.failure(&responses)),
             responses: responses.into_iter().map(|response| (response.address, response.result)).collect(),
             witnesses,
-            hidden: self.hidden(),
+            hidden: self.sentinel_discovery_error(),
         }
     }
 }
 
-fn newest<'a>(responses: impl IntoIterator<Item = &'a MemberResponse>) -> Option<&'a MemberInfo> {
+fn newest_member_info<'a>(responses: impl IntoIterator<Item = &'a MemberResponse>) -> Option<&'a MemberInfo> {
     responses
         .into_iter()
         .filter_map(|response| response.result.as_ref().ok())

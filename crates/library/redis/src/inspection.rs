@@ -108,8 +108,8 @@ impl Inspector<'_> {
                 let connect = clock::now().at.leader_elapsed(begun);
                 let mut lacking = Vec::new();
                 let sent = clock::now();
-                let facts = facts(connection, &mut lacking).await?;
-                let clock_offset_us = offset_us(&facts, sent, clock::now().at);
+                let facts = fetch_server_facts(connection, &mut lacking).await?;
+                let clock_offset_us = server_clock_offset_us(&facts, sent, clock::now().at);
                 let mut failing = probe_permissions(connection, self.scope, &mut lacking).await?;
                 let may_clean_up = !lacking.iter().any(|right| CLEANUP_PERMISSIONS.contains(&right.as_str()));
                 lacking.retain(|right| !CLEANUP_PERMISSIONS.contains(&right.as_str()));
@@ -173,7 +173,7 @@ impl Inspector<'_> {
     }
 }
 
-async fn facts(
+async fn fetch_server_facts(
     connection: &VoterConnection,
     lacking: &mut Vec<String>,
 ) -> Result<BTreeMap<String, String>, VoterError> {
@@ -199,7 +199,7 @@ fn fields(info: &str) -> BTreeMap<String, String> {
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-fn offset_us(facts: &BTreeMap<String, String>, sent: Now, responded: Moment) -> Option<i64> {
+fn server_clock_offset_us(facts: &BTreeMap<String, String>, sent: Now, responded: Moment) -> Option<i64> {
     let theirs_us: i64 = facts.get("server_time_usec")?.parse().ok()?;
     let half_us = i64::try_from(responded.leader_elapsed(sent.at).as_micros() / 2).ok()?;
     theirs_us.checked_sub(i64::try_from(sent.wall_us).ok()?.checked_add(half_us)?)

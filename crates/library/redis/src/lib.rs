@@ -49,7 +49,7 @@ use self::request::ScopedRequest;
 use self::shared_connection::ConnectedVoter;
 
 pub use self::admin::{
-    Admin, Fingerprint, Listeners, Removal, ScannedElections, Survey, SurveyedKey, SurveyedRecord,
+    Admin, Fingerprint, ReleaseSubscribers, Removal, ScannedElections, Survey, SurveyedKey, SurveyedRecord,
 };
 pub use self::error::{VoterError, VoterErrorKind};
 pub use self::group::{GroupSurvey, MemberInfo};
@@ -61,8 +61,8 @@ pub use self::naming::{
     object_name, slot_name, without_slot,
 };
 pub use self::notes::{
-    ELECTION_GROUPS, MAX_MEMBER_BYTES, MAX_MEMBERS, MAX_NOTE_BYTES, MAX_NOTE_TTL, MAX_NOTES, Note, NotesKey,
-    NotesScope, Retention, Selection,
+    ELECTION_HISTORY_BUCKETS, MAX_MEMBER_BYTES, MAX_MEMBERS, MAX_NOTE_BYTES, MAX_NOTE_TTL, MAX_NOTES, Note,
+    NotesKey, NotesScope, Retention, Selection,
 };
 pub use self::queue::{QueueOperation, QueuePosition, Ticket};
 pub use self::redis::operations_script;

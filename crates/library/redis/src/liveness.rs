@@ -20,12 +20,12 @@ const SILENT_ROUND_TRIPS: u32 = 3;
 
 #[derive(Default)]
 pub(super) struct Liveness {
-    times: Mutex<Times>,
+    times: Mutex<ResponseTimes>,
     silence_ended: Notify,
 }
 
 #[derive(Default)]
-struct Times {
+struct ResponseTimes {
     /// The shortest round-trip time since the last `PING` probe. Taking the minimum keeps a server's stall
     /// out of the estimate.
     round_trip: Option<Duration>,
@@ -87,7 +87,7 @@ impl Liveness {
     }
 
     /// For how long the connection has been silent, if it may be dead.
-    pub(super) fn suspect_for(&self) -> Option<Duration> {
+    pub(super) fn suspected_dead_for(&self) -> Option<Duration> {
         let times = lock(&self.times);
         let since = times.silent_since?;
         let silence = clock::now().at.leader_elapsed(since);
@@ -98,7 +98,7 @@ impl Liveness {
     pub(super) async fn recovery(&self) {
         let mut ended = pin!(self.silence_ended.notified());
         ended.as_mut().enable();
-        if self.suspect_for().is_some() {
+        if self.suspected_dead_for().is_some() {
             ended.await;
         }
     }

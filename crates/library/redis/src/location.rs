@@ -4,13 +4,13 @@
 //! shows the node from the first moment on, whatever happens to the data, and no user needs a further right.
 
 /// The text before the node's name in the path of the server's configuration file.
-const PREFIX: &str = "/quorate-node=";
+const NODE_NAME_PREFIX: &str = "/quorate-node=";
 
 /// Extracts the Kubernetes node from a reply to `INFO server`. Returns `None` for servers that the chart has
 /// not started.
 pub(super) fn node(info: &str) -> Option<&str> {
     let file = info.lines().find_map(|line| line.strip_prefix("config_file:"))?;
-    let (_, name) = file.rsplit_once(PREFIX)?;
+    let (_, name) = file.rsplit_once(NODE_NAME_PREFIX)?;
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-.".contains(&byte);
     (!name.is_empty() && name.bytes().all(is_allowed)).then_some(name)
 }

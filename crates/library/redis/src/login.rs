@@ -93,7 +93,7 @@ impl Authenticator {
                 last_read: Arc::clone(&self.password),
                 command_timeout,
             };
-            task::spawn(follower.follow(Arc::downgrade(connection), sent));
+            task::spawn(follower.reauthenticate_on_change(Arc::downgrade(connection), sent));
         }
     }
 }
@@ -109,7 +109,7 @@ struct PasswordFileWatcher {
 impl PasswordFileWatcher {
     /// Sends `AUTH` whenever the file changes, until the connection is dropped. A refused `AUTH` leaves the
     /// connection logged in as it was.
-    async fn follow(self, connection: Weak<VoterConnection>, mut sent: Secret) {
+    async fn reauthenticate_on_change(self, connection: Weak<VoterConnection>, mut sent: Secret) {
         let mut pause = RELOAD_INTERVAL;
         let mut refused = None;
         while connection.strong_count() > 0 {

@@ -25,7 +25,7 @@ pub const MAX_MEMBER_BYTES: usize = 50;
 /// The maximum TTL of a note.
 pub const MAX_NOTE_TTL: Duration = Duration::from_hours(24 * 366);
 /// The number of buckets over which a voter spreads the elections' histories under [`Retention::ByElection`].
-pub const ELECTION_GROUPS: u8 = 64;
+pub const ELECTION_HISTORY_BUCKETS: u8 = 64;
 
 /// A short named text with a TTL that a voter stores, such as an operator's pause request or a history entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,7 +69,7 @@ pub enum Selection {
         /// How many of each election's latest notes the caller needs.
         latest: usize,
     },
-    /// The history entries of all elections in the bucket with this number, which is less than [`ELECTION_GROUPS`].
+    /// The history entries of all elections in the bucket with this number, which is less than [`ELECTION_HISTORY_BUCKETS`].
     Group(u8),
 }
 
@@ -155,7 +155,7 @@ impl Scope {
 pub(super) struct NotesRequest<'a> {
     keys: Vec<&'a str>,
     /// How many notes the voter keeps under each key.
-    max: usize,
+    max_notes_per_key: usize,
     /// The script's arguments for each key.
     writes: Vec<Vec<String>>,
 }
@@ -170,7 +170,11 @@ impl<'a> NotesRequest<'a> {
         Self::new(&[(key, notes)], MAX_MEMBERS, MAX_MEMBER_BYTES)
     }
 
-    fn new(writes: &[(&'a NotesKey, &[Note])], max: usize, longest: usize) -> Result<Self, VoterError> {
+    fn new(
+        writes: &[(&'a NotesKey, &[Note])],
+        max_notes_per_key: usize,
+        longest: usize,
+    ) -> Result<Self, VoterError> {
         let exceeds_limits =
             |note: &Note| note.text.len().max(note.name.len()) > longest || note.left > MAX_NOTE_TTL;
         if writes.iter().any(|(_, notes)| notes.iter().any(exceeds_limits)) {
@@ -179,14 +183,16 @@ impl<'a> NotesRequest<'a> {
         }
         let keys: Vec<_> = writes.iter().map(|(key, _)| key.name.as_str()).collect();
         let writes: Vec<_> = writes.iter().map(|(key, notes)| arguments(key, notes)).collect();
-        Ok(Self { keys, max, writes })
+        Ok(Self { keys, max_notes_per_key, writes })
     }
 
     /// Sends the request, and returns the notes of each key.
     pub(super) async fn send(self, voter: &Voter, timeout: Duration) -> Result<Vec<Vec<Note>>, VoterError> {
-        let Self { keys, max, writes } = self;
+        let Self { keys, max_notes_per_key, writes } = self;
         let kinds = voter
-            .with_connection(timeout, async |connection| connection.note(&keys, max, &writes).await)
+            .with_connection(timeout, async |connection| {
+                connection.note(&keys, max_notes_per_key, &writes).await
+            })
             .await?;
         let read = |note: &[String]| {
             let [name, text, left] = note else { return None };

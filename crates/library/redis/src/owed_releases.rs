@@ -18,7 +18,7 @@ use super::{Scope, Voter, lock};
 
 /// The maximum number of pending releases per voter. Beyond it, the oldest release is dropped, because its
 /// lease expires soonest.
-const CAPACITY: usize = 10_000;
+const MAX_PENDING_RELEASES: usize = 10_000;
 /// How many releases are sent together once the voter responds. A silent voter gets one release at a time.
 const MAX_RETRY_BATCH: usize = 100;
 /// The delay between retries at a voter that does not respond: a fifth of the shortest TTL.
@@ -57,7 +57,7 @@ impl ReleaseRetryQueue {
     }
 
     fn push(&mut self, release: PendingRelease) {
-        if self.queue.len() == CAPACITY {
+        if self.queue.len() == MAX_PENDING_RELEASES {
             self.queue.pop_front();
         }
         self.queue.push_back(release);
@@ -102,7 +102,7 @@ impl PendingRelease {
             voter.for_prefix(&self.key_prefix).send_request(&self.scope, &request, "", self.timeout).await;
         let is_missed = matches!(reply.response, VoterResponse::Silent | VoterResponse::Replica);
         if is_missed {
-            lock(&voter.root.owed_releases).push(self);
+            lock(&voter.root.release_retries).push(self);
         } else {
             // The receiver is often gone, because only an exiting process waits for the acknowledgement.
             let _ = self.acknowledged.send(());
@@ -115,12 +115,12 @@ async fn retry_releases(voter: Voter, _running: Arc<()>) {
     let mut responds = false;
     loop {
         if !responds {
-            let are_all_expired = lock(&voter.root.owed_releases).are_all_expired();
+            let are_all_expired = lock(&voter.root.release_retries).are_all_expired();
             tokio::time::sleep(if are_all_expired { EXPIRED_RETRY_DELAY } else { RETRY_DELAY }).await;
         }
         let size = if responds { MAX_RETRY_BATCH } else { 1 };
         let is_voter_used = Arc::strong_count(&voter.root) > 1 + voter.root.attempts();
-        let Some(round) = lock(&voter.root.owed_releases).take_batch(size, is_voter_used) else { return };
+        let Some(round) = lock(&voter.root.release_retries).take_batch(size, is_voter_used) else { return };
         responds = join_all(round.into_iter().map(|release| release.send(&voter))).await.contains(&true);
     }
 }

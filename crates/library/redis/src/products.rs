@@ -19,7 +19,7 @@ const INFO_DENIED_ERROR: &str = "command is not allowed from script";
 pub(super) fn unsupported_by_hello<'a>(map_field: impl Fn(&str) -> Option<&'a str>) -> Option<VoterError> {
     UNSUPPORTED_PRODUCTS.into_iter().find_map(|(field, name, why)| {
         let version = map_field(field)?;
-        Some(unsuitable(format!("{name} {}: {why}", sanitized(version))))
+        Some(unsuitable_server_error(format!("{name} {}: {why}", sanitized(version))))
     })
 }
 
@@ -28,7 +28,7 @@ pub(super) fn unsupported_by_memory_info(info: &str) -> Option<VoterError> {
     let provider = info.lines().find_map(|line| line.strip_prefix("storage_provider:"))?.trim();
     (provider != "none").then(|| {
         let storage = sanitized(provider);
-        unsuitable(format!(
+        unsuitable_server_error(format!(
             "KeyDB with storage-provider {storage}: restores its replication id when it starts"
         ))
     })
@@ -37,14 +37,16 @@ pub(super) fn unsupported_by_memory_info(info: &str) -> Option<VoterError> {
 /// Classifies an error reply to a script, or to a command inside a script.
 pub(super) fn classify_script_error(code: &str, message: &str) -> VoterError {
     if message.contains(INFO_DENIED_ERROR) {
-        unsuitable("refuses INFO in scripts, as Redis Enterprise, Redis Cloud and Azure Managed Redis do")
-            .for_denied_info()
+        unsuitable_server_error(
+            "refuses INFO in scripts, as Redis Enterprise, Redis Cloud and Azure Managed Redis do",
+        )
+        .for_denied_info()
     } else {
         VoterError::from_server_error(code, message)
     }
 }
 
-fn unsuitable(detail: impl Into<String>) -> VoterError {
+fn unsuitable_server_error(detail: impl Into<String>) -> VoterError {
     VoterError::with(VoterErrorKind::Unsuitable, detail)
 }
 

@@ -225,17 +225,20 @@ impl VoterConnection {
     /// Subscribes to these channels. If the server refuses one of them, it refuses them all.
     pub(super) async fn subscribe(&self, channels: &[String]) -> Result<(), VoterError> {
         let mut connection = self.connection.clone();
-        self.confirmed(connection.subscribe(channels)).await
+        self.await_subscription_change(connection.subscribe(channels)).await
     }
 
     pub(super) async fn unsubscribe(&self, channels: &[String]) -> Result<(), VoterError> {
         let mut connection = self.connection.clone();
-        self.confirmed(connection.unsubscribe(channels)).await
+        self.await_subscription_change(connection.unsubscribe(channels)).await
     }
 
     /// Awaits the confirmation of a subscription change. A timeout is needed, because a pending call keeps
     /// the connection open.
-    async fn confirmed(&self, response: impl Future<Output = RedisResult<()>>) -> Result<(), VoterError> {
+    async fn await_subscription_change(
+        &self,
+        response: impl Future<Output = RedisResult<()>>,
+    ) -> Result<(), VoterError> {
         let Ok(response) = tokio::time::timeout(self.command_timeout, response).await else {
             return Err(VoterError::new(VoterErrorKind::Timeout));
         };
@@ -292,7 +295,7 @@ impl VoterConnection {
 
     async fn call(&self, command: &Cmd) -> Result<Value, VoterError> {
         match self.send(command).await? {
-            Value::ServerError(error) => Err(self.refused(error.code(), error.details())),
+            Value::ServerError(error) => Err(self.handle_error_reply(error.code(), error.details())),
             value => Ok(value),
         }
     }
@@ -311,7 +314,7 @@ impl VoterConnection {
             VoterError::new(VoterErrorKind::Malformed)
         };
         match reply {
-            Value::ServerError(error) => Err(self.refused(error.code(), error.details())),
+            Value::ServerError(error) => Err(self.handle_error_reply(error.code(), error.details())),
             // A single text answers every request of the batch: either the server is a replica, or there was
             // only one request.
             Value::BulkString(_) => Ok(vec![text(reply).ok_or(()).map_err(malformed)?; count]),
@@ -324,7 +327,7 @@ impl VoterConnection {
 
     /// Converts a server's error reply. Marks the connection as broken if the server demands another login, has
     /// no connections left, or no longer serves the keys' cluster slot.
-    fn refused(&self, code: &str, details: Option<&str>) -> VoterError {
+    fn handle_error_reply(&self, code: &str, details: Option<&str>) -> VoterError {
         let details = details.unwrap_or_default();
         let mut error = products::classify_script_error(code, details);
         if let Some(prefix) = &self.primary_info.key_prefix

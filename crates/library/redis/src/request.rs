@@ -33,7 +33,7 @@ pub(super) struct Call<'a> {
     request: &'a VoterRequest,
     list: ListVersion,
     timeout: Duration,
-    began: Moment,
+    started_at: Moment,
     /// The connection that the request uses, and since when.
     connection: Option<(Arc<VoterConnection>, Moment)>,
     /// Whether Quorate is known to have used the server before, so that this poll need not ask.
@@ -50,43 +50,50 @@ impl<'a> Call<'a> {
             request,
             list: request.list.unwrap_or_else(|| scope.lists().list().version()),
             timeout,
-            began: clock::now().at,
+            started_at: clock::now().at,
             connection: None,
             is_server_used: false,
         }
     }
 
     pub(super) async fn send(&mut self, voter: &Voter, who: &str) -> Outcome {
-        let Self { began, timeout, .. } = *self;
+        let Self { started_at, timeout, .. } = *self;
         let open = voter.shared().healthy_connection();
         let open = open.filter(|connection| connection.is_prepared_for(&self.request.operation));
         let was_open = open.is_some();
         let (connection, sent) = match open {
-            Some(connection) => (Arc::clone(&self.connection.insert((connection, began)).0), None),
+            Some(connection) => (Arc::clone(&self.connection.insert((connection, started_at)).0), None),
             None => {
-                match timeout::within(began, began, timeout, Box::pin(self.prepare(voter)).as_mut(), || None)
-                    .await?
+                match timeout::within(
+                    started_at,
+                    started_at,
+                    timeout,
+                    Box::pin(self.prepare(voter)).as_mut(),
+                    || None,
+                )
+                .await?
                 {
                     Ok(prepared) => prepared,
                     Err(error) => return Ok(Err(error)),
                 }
             }
         };
-        let now = if was_open { began } else { clock::now().at };
+        let now = if was_open { started_at } else { clock::now().at };
         let pending = sent.unwrap_or_else(|| connection.send_request(self.scoped_request(who), timeout));
         let is_queued = matches!(pending, PendingReply::Waiting(_));
-        let timeout_extension = is_queued.then(|| connection.timeout_extension(began, timeout));
+        let timeout_extension = is_queued.then(|| connection.timeout_extension(started_at, timeout));
         let timeout_extension = || timeout_extension.as_ref()?();
         let shared = voter.shared();
         // A release grants nothing, so the witnesses need not confirm the primary for it.
         if shared.connector.kind.members().is_none()
             || matches!(self.request.operation, Operation::Release { .. })
         {
-            return timeout::within(began, now, timeout, pin!(pending), timeout_extension).await;
+            return timeout::within(started_at, now, timeout, pin!(pending), timeout_extension).await;
         }
         let mut witnessed =
             Box::pin(try_join(pending, shared.connector.confirm_primary(&connection, timeout)));
-        let outcome = timeout::within(began, now, timeout, witnessed.as_mut(), timeout_extension).await?;
+        let outcome =
+            timeout::within(started_at, now, timeout, witnessed.as_mut(), timeout_extension).await?;
         Ok(outcome.map(|(response, ())| response))
     }
 
@@ -96,8 +103,8 @@ impl<'a> Call<'a> {
         &mut self,
         voter: &Voter,
     ) -> Result<(Arc<VoterConnection>, Option<PendingReply>), VoterError> {
-        self.release_on_suspect(&voter.shared());
-        let early = self.confirm_on_suspect(&voter.shared());
+        self.release_on_suspect_connection(&voter.shared());
+        let early = self.renew_on_suspect_connection(&voter.shared());
         let connection = voter.connection(self.timeout).await?;
         self.connection = Some((Arc::clone(&connection), clock::now().at));
         let may_be_unused = !lock(&voter.shared().known).has_seen_floor;
@@ -109,10 +116,13 @@ impl<'a> Call<'a> {
     /// Sends a renewal at once on a connection that may be dead or only slow. Waiting for a sign of life
     /// first would cost a second round trip. After a silence as long as the timeout nothing is sent, so that
     /// renewals do not pile up at a hanging server.
-    fn confirm_on_suspect(&self, shared: &ConnectedVoter) -> Option<(Arc<VoterConnection>, PendingReply)> {
+    fn renew_on_suspect_connection(
+        &self,
+        shared: &ConnectedVoter,
+    ) -> Option<(Arc<VoterConnection>, PendingReply)> {
         let is_confirm = matches!(self.request.operation, Operation::Confirm { .. });
         let suspect = shared.connected().filter(|open| {
-            is_confirm && open.liveness.suspect_for().is_some_and(|silence| silence < self.timeout)
+            is_confirm && open.liveness.suspected_dead_for().is_some_and(|silence| silence < self.timeout)
         })?;
         let mut pending = suspect.send_request(self.scoped_request(""), self.timeout);
         // Poll the future once, which sends the request.
@@ -121,9 +131,10 @@ impl<'a> Call<'a> {
 
     /// Sends an extra copy of a release on a connection that may be dead. A stalled server reads the copy
     /// later, even if this process has exited. A duplicate release does no harm.
-    fn release_on_suspect(&self, shared: &ConnectedVoter) {
+    fn release_on_suspect_connection(&self, shared: &ConnectedVoter) {
         if matches!(self.request.operation, Operation::Release { .. })
-            && let Some(suspect) = shared.connected().filter(|open| open.liveness.suspect_for().is_some())
+            && let Some(suspect) =
+                shared.connected().filter(|open| open.liveness.suspected_dead_for().is_some())
         {
             let pending = suspect.send_request(self.scoped_request(""), self.timeout);
             task::spawn(tokio::time::timeout(self.timeout, pending));
@@ -180,7 +191,7 @@ impl<'a> Call<'a> {
 
     fn responded(self, shared: &ConnectedVoter, parsed: ParsedResponse, received: Moment) -> Reply {
         let ParsedResponse { response, mut details, error } = parsed;
-        let took = received.leader_elapsed(self.began);
+        let took = received.leader_elapsed(self.started_at);
         lock(&shared.known).responded(self.scope, &self.request.operation, &response, received, took);
         if let (Some(details), Some((connection, _))) = (&mut details, &self.connection) {
             connection.version().clone_into(&mut details.server_version);
@@ -190,7 +201,7 @@ impl<'a> Call<'a> {
     }
 
     fn failed(self, shared: &ConnectedVoter, error: VoterError) -> Reply {
-        lock(&shared.known).failed(&error, self.began);
+        lock(&shared.known).failed(&error, self.started_at);
         // A replica may refuse to run the script at all, so treat that error like the script's own `replica`
         // response.
         let is_replica = matches!(error.kind, VoterErrorKind::ReadOnly | VoterErrorKind::Replica);

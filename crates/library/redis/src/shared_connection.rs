@@ -91,13 +91,13 @@ pub(super) struct ConnectedVoter {
     pub(super) connector: Connector,
     /// The connection for each key prefix, if the voter is a cluster: each prefix has its own slot, and so may
     /// be on another node. The struct that owns this map then opens no connection itself.
-    in_cluster: Mutex<HashMap<Arc<str>, Arc<Self>>>,
+    cluster_connections_by_prefix: Mutex<HashMap<Arc<str>, Arc<Self>>>,
     /// The connection and the attempts to open one. Never locked across an `await`.
     state: Mutex<ConnectionState>,
     pub(super) subscriptions: Subscriptions,
     pub(super) tickets: Arc<Tickets>,
     pub(super) known: Mutex<VoterCache>,
-    pub(super) owed_releases: Mutex<ReleaseRetryQueue>,
+    pub(super) release_retries: Mutex<ReleaseRetryQueue>,
     pub(super) notes_synced_instance: tokio::sync::Mutex<Option<Instance>>,
     pub(super) log: Arc<SharedLog>,
 }
@@ -117,7 +117,7 @@ struct ConnectionState {
 struct LaneState {
     attempt: Option<Attempt>,
     /// When the last attempt ended.
-    attempted: Moment,
+    last_attempt_ended_at: Moment,
     /// The timeout of a connection attempt, derived from the longest timeout among the requests of this timeout
     /// class that had to connect.
     limit: Duration,
@@ -142,12 +142,12 @@ impl ConnectedVoter {
     pub(super) fn new(connector: Connector) -> Self {
         Self {
             connector,
-            in_cluster: Mutex::default(),
+            cluster_connections_by_prefix: Mutex::default(),
             state: Mutex::default(),
             subscriptions: Subscriptions::default(),
             tickets: Arc::default(),
             known: Mutex::default(),
-            owed_releases: Mutex::default(),
+            release_retries: Mutex::default(),
             notes_synced_instance: tokio::sync::Mutex::default(),
             log: Arc::default(),
         }
@@ -155,8 +155,8 @@ impl ConnectedVoter {
 
     /// The state of the connection that serves `prefix` in a cluster. Creates that state on first use.
     pub(super) fn for_cluster_prefix(self: &Arc<Self>, prefix: &Arc<str>) -> Arc<Self> {
-        let mut in_cluster = lock(&self.in_cluster);
-        if let Some(known) = in_cluster.get(prefix) {
+        let mut cluster_connections_by_prefix = lock(&self.cluster_connections_by_prefix);
+        if let Some(known) = cluster_connections_by_prefix.get(prefix) {
             return Arc::clone(known);
         }
         let Connector { settings, is_cluster, .. } = &self.connector;
@@ -175,7 +175,7 @@ impl ConnectedVoter {
             tickets: Arc::clone(&self.tickets),
             ..Self::new(connector)
         });
-        in_cluster.insert(Arc::clone(prefix), Arc::clone(&new));
+        cluster_connections_by_prefix.insert(Arc::clone(prefix), Arc::clone(&new));
         new
     }
 
@@ -187,7 +187,7 @@ impl ConnectedVoter {
     }
 
     /// Whether the channel belongs to a key prefix that uses this connection.
-    fn serves(&self, channel: &str) -> bool {
+    fn serves_channel(&self, channel: &str) -> bool {
         let prefix = self.connector.kind.members().and_then(|members| members.key_prefix.as_deref());
         prefix.is_none_or(|prefix| channel.strip_prefix(prefix).is_some_and(|rest| rest.starts_with(":{")))
     }
@@ -197,7 +197,9 @@ impl ConnectedVoter {
         let (suspect, attempt, mut openings) = {
             let mut state = lock(&self.state);
             match state.connected() {
-                Some(connection) if connection.liveness.suspect_for().is_none() => return Ok(connection),
+                Some(connection) if connection.liveness.suspected_dead_for().is_none() => {
+                    return Ok(connection);
+                }
                 suspect => {
                     state.connection.clone_from(&suspect);
                     state.extend_attempt_deadline(timeout);
@@ -238,7 +240,7 @@ impl ConnectedVoter {
         timeout: Duration,
     ) {
         let mut state = lock(&self.state);
-        let last = state.lanes.get(Lane::of(timeout)).attempted.latest(*state.opened.borrow());
+        let last = state.lanes.get(Lane::of(timeout)).last_attempt_ended_at.latest(*state.opened.borrow());
         let is_due = clock::now().at.leader_elapsed(last) >= reconnect_delay_after(error);
         // A broken connection needs no attempt here, because the next request reconnects.
         if is_due && state.is_current(connection) && !connection.is_broken() {
@@ -317,10 +319,12 @@ impl ConnectedVoter {
                 outcome_sender.send_replace(Some(winner));
                 return;
             }
-            own.attempted = now;
+            own.last_attempt_ended_at = now;
             outcome_sender.send_replace(Some(outcome.clone()));
             let may_need_longer = own.limit < CONNECT_TIMEOUT && outcome.as_ref().is_err_and(is_timeout);
-            if may_need_longer && state.connected().is_none_or(|open| open.liveness.suspect_for().is_some()) {
+            if may_need_longer
+                && state.connected().is_none_or(|open| open.liveness.suspected_dead_for().is_some())
+            {
                 self.attempt(&mut state, CONNECT_TIMEOUT / CONNECT_TIMEOUT_FACTOR);
             }
             let Ok(new) = outcome else { return };
@@ -333,7 +337,7 @@ impl ConnectedVoter {
         drop(outcome_sender);
         // Read the channels only after storing the connection. A listener that is added later then subscribes
         // by itself.
-        let channels = self.subscriptions.channels(|channel| self.serves(channel));
+        let channels = self.subscriptions.channels(|channel| self.serves_channel(channel));
         self.subscribe(&new, &channels).await;
         new.has_subscribed.store(true, Ordering::Relaxed);
     }
@@ -344,7 +348,7 @@ impl ConnectedVoter {
 
     /// The open connection, unless it may be dead.
     pub(super) fn healthy_connection(&self) -> Option<Arc<VoterConnection>> {
-        self.connected().filter(|connection| connection.liveness.suspect_for().is_none())
+        self.connected().filter(|connection| connection.liveness.suspected_dead_for().is_none())
     }
 
     /// Whether `connection` is the current connection, even if it is broken.
@@ -426,7 +430,10 @@ impl ConnectedVoter {
     /// Schedules a subscription update for a channel whose listeners have changed. The returned receiver
     /// closes when the update is done. Returns `None` without a connection, because the next connection
     /// subscribes to all channels.
-    pub(super) fn record_changed(self: &Arc<Self>, channel: &str) -> Option<watch::Receiver<()>> {
+    pub(super) fn schedule_subscription_update(
+        self: &Arc<Self>,
+        channel: &str,
+    ) -> Option<watch::Receiver<()>> {
         let runtime = self.connected().and(Handle::try_current().ok())?;
         let (task, new_task) = self.subscriptions.mark_changed(runtime.id(), channel);
         if let Some(running) = new_task {
@@ -465,7 +472,7 @@ async fn next_connection(
     let attempted = async {
         let outcome = attempted.await;
         if outcome.is_err()
-            && let Some(silence) = suspect.liveness.suspect_for()
+            && let Some(silence) = suspect.liveness.suspected_dead_for()
         {
             // This request fails only once the suspect connection has been silent for the request's whole
             // timeout.
@@ -487,7 +494,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wrong_voter_error_reconnects_before_voter_can_be_renamed() {
+    fn reconnect_delay_after_wrong_voter_name_is_below_two_minimum_ttls() {
         let error = VoterError::new(VoterErrorKind::Mismatch).for_wrong_voter_name();
         assert!(reconnect_delay_after(&error) < 2 * quorate_proto::MIN_TTL);
     }

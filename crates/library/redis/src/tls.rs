@@ -93,7 +93,7 @@ async fn certified_key(
     let chain = read(cert_file, files::read_certificates).await?;
     let key = read(key_file, files::read_private_key).await?;
     let key = provider.key_provider.load_private_key(key).map_err(|error| {
-        unusable(key_file, error).with_problem("tls.keyFile has a kind of key that is not supported").with_remedy(
+        unusable_file_error(key_file, error).with_problem("tls.keyFile has a kind of key that is not supported").with_remedy(
             "use a key of RSA (2048 to 4096 bits), P-256, P-384 or Ed25519. If it spells out its curve, convert it: \
              `openssl ec -in KEY -param_enc named_curve -out NEW`",
         )
@@ -114,7 +114,7 @@ async fn roots_of(file: &Path) -> Result<(Arc<RootCertStore>, Vec<CertificateDer
     let mut roots = RootCertStore::empty();
     let certificates = read(file, files::read_certificates).await?;
     for certificate in &certificates {
-        roots.add(certificate.clone()).map_err(|error| unusable(file, error))?;
+        roots.add(certificate.clone()).map_err(|error| unusable_file_error(file, error))?;
     }
     Ok((Arc::new(roots), certificates))
 }
@@ -123,13 +123,13 @@ async fn system_roots() -> Result<Arc<RootCertStore>, VoterError> {
     // The cache has no mutex: if the program forked while a thread reads, the child would wait for that
     // thread forever.
     static CACHE: ArcSwapOption<CachedRoots> = ArcSwapOption::const_empty();
-    let read = tokio::task::spawn_blocking(|| cached_or_read(&CACHE, SYSTEM_ROOTS_TTL)).await;
+    let read = tokio::task::spawn_blocking(|| cached_or_read_system_roots(&CACHE, SYSTEM_ROOTS_TTL)).await;
     read.map_err(|error| tls_error(error.to_string()))?
 }
 
 /// Returns the system's authorities from the cache, or reads them, which blocks. If the caller times out, the
 /// result is still cached for the next caller.
-fn cached_or_read(
+fn cached_or_read_system_roots(
     kept: &ArcSwapOption<CachedRoots>,
     longest: Duration,
 ) -> Result<Arc<RootCertStore>, VoterError> {
@@ -156,7 +156,7 @@ async fn read<T: Send + 'static>(
     super::file_reader::read(file, reader).await.map_err(tls_error)
 }
 
-fn unusable(file: &Path, why: impl std::fmt::Display) -> VoterError {
+fn unusable_file_error(file: &Path, why: impl std::fmt::Display) -> VoterError {
     tls_error(format!("{}: {why}", file.display()))
 }
 
@@ -171,7 +171,7 @@ mod tests {
     #[test]
     fn system_root_certificates_are_cached() {
         let kept = ArcSwapOption::const_empty();
-        let read = |longest| cached_or_read(&kept, longest);
+        let read = |longest| cached_or_read_system_roots(&kept, longest);
         let (Ok(first), Ok(second)) = (read(SYSTEM_ROOTS_TTL), read(SYSTEM_ROOTS_TTL)) else {
             // Only a machine that has none cannot show it.
             assert!(rustls_native_certs::load_native_certs().certs.is_empty());

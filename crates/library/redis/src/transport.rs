@@ -25,7 +25,7 @@ use super::tls::{self, CertificateValidity};
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// The most bytes that are read between two writes: enough for the responses to five request queues, each with
 /// its maximum of requests in flight.
-const BUDGET_LIMIT: usize = 8 * MAX_RESPONSE_BYTES;
+const MAX_READ_BYTES_BETWEEN_WRITES: usize = 8 * MAX_RESPONSE_BYTES;
 /// The advice for a connection that is closed early, as a TLS server does after a plaintext request.
 const CLOSED_EARLY_ADVICE: &str =
     "closed before any session came about: does the url's scheme fit (rediss:// for TLS), or is it a proxy?";
@@ -36,7 +36,7 @@ const HANDSHAKE_TIMEOUT_ADVICE: &str =
 
 pub(super) type Stream = ReadLimited<Box<dyn net::Stream>>;
 
-type Resolved = Result<Vec<SocketAddr>, VoterError>;
+type ResolveResult = Result<Vec<SocketAddr>, VoterError>;
 
 /// Resolves one host name, with one look-up at a time.
 ///
@@ -52,7 +52,7 @@ struct Lookup {
     /// The host and port being resolved. They change when the primary under Sentinel or in a cluster fails over.
     name: (String, u16),
     task: JoinHandle<io::Result<Vec<SocketAddr>>>,
-    found: Option<Resolved>,
+    found: Option<ResolveResult>,
 }
 
 impl Lookup {
@@ -80,7 +80,7 @@ impl Lookup {
 }
 
 impl Resolver {
-    async fn resolve(&self, host: &str, port: u16) -> Resolved {
+    async fn resolve(&self, host: &str, port: u16) -> ResolveResult {
         if let Ok(address) = host.parse::<IpAddr>() {
             return Ok(vec![SocketAddr::new(address, port)]);
         }
@@ -117,7 +117,7 @@ pub(super) struct Dialer {
     /// Whether a connection to this voter has ever succeeded. If so, errors are not blamed on the URL's scheme.
     has_ever_connected: AtomicBool,
     /// When the server last responded to a step of connecting.
-    last_step: std::sync::Mutex<Moment>,
+    last_connect_progress: std::sync::Mutex<Moment>,
     /// The server's certificate in the latest handshake.
     certificate: std::sync::Mutex<Option<CertificateValidity>>,
 }
@@ -127,12 +127,12 @@ impl Dialer {
         *crate::lock(&self.certificate)
     }
 
-    pub(super) fn record_step(&self) {
-        *crate::lock(&self.last_step) = clock::now().at;
+    pub(super) fn record_connect_progress(&self) {
+        *crate::lock(&self.last_connect_progress) = clock::now().at;
     }
 
-    pub(super) fn last_step(&self) -> Moment {
-        *crate::lock(&self.last_step)
+    pub(super) fn last_connect_progress(&self) -> Moment {
+        *crate::lock(&self.last_connect_progress)
     }
 
     /// Records that a connection was opened successfully, so that later errors are not blamed on the URL's
@@ -170,7 +170,7 @@ impl Dialer {
     async fn connect(&self, host: &str, port: u16) -> Result<Box<dyn net::Stream>, VoterError> {
         let socket = connect(self.resolver.resolve(host, port).await?).await?;
         self.is_connected.store(true, Ordering::Relaxed);
-        self.record_step();
+        self.record_connect_progress();
         Ok(socket)
     }
 }
@@ -197,7 +197,7 @@ pub(super) async fn dial(address: &Address, dialer: &Dialer) -> Result<Stream, V
             Box::new(session)
         }
     };
-    dialer.record_step();
+    dialer.record_connect_progress();
     Ok(ReadLimited { stream, budget: MAX_RESPONSE_BYTES })
 }
 
@@ -241,7 +241,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for ReadLimited<S> {
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for ReadLimited<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        self.budget = (self.budget + MAX_RESPONSE_BYTES).min(BUDGET_LIMIT);
+        self.budget = (self.budget + MAX_RESPONSE_BYTES).min(MAX_READ_BYTES_BETWEEN_WRITES);
         Pin::new(&mut self.stream).poll_write(cx, buf)
     }
 

@@ -161,14 +161,14 @@ impl Address {
     fn text(&self, user: &str) -> String {
         match self {
             Self::Group(group) => group.url(user, 0),
-            Self::Tcp { host, port } => format!("redis://{user}{}:{port}", bracketed(host)),
-            Self::Tls { host, port, tls: _ } => format!("rediss://{user}{}:{port}", bracketed(host)),
+            Self::Tcp { host, port } => format!("redis://{user}{}:{port}", bracket_if_ipv6(host)),
+            Self::Tls { host, port, tls: _ } => format!("rediss://{user}{}:{port}", bracket_if_ipv6(host)),
             Self::Unix { path } => format!("unix://{user}{}", path.display()),
         }
     }
 }
 
-fn bracketed(host: &str) -> String {
+fn bracket_if_ipv6(host: &str) -> String {
     if host.contains(':') { format!("[{host}]") } else { host.to_owned() }
 }
 
@@ -213,13 +213,15 @@ fn network(url: &Url, tls: Option<&TlsSettings>) -> Result<(Address, Option<u32>
 }
 
 fn credentials(url: &Url, options: &Options) -> Result<Credentials, InvalidText> {
-    let one = |name, before| merge_option(name, decoded(before)?, options.get(name).map(str::to_owned));
+    let one = |name, before| {
+        merge_option(name, percent_decode_non_empty(before)?, options.get(name).map(str::to_owned))
+    };
     let username = one("username", url.username())?;
-    let password = literal(one("password", url.password().unwrap_or_default())?)?;
+    let password = literal_password(one("password", url.password().unwrap_or_default())?)?;
     Ok(Credentials { username, password, ..Credentials::default() })
 }
 
-fn literal(password: Option<String>) -> Result<Option<PasswordSource>, InvalidText> {
+fn literal_password(password: Option<String>) -> Result<Option<PasswordSource>, InvalidText> {
     if password.as_deref() == Some(MASK) {
         return invalid_url(
             "has `***` in place of its password, as a configuration that was printed does",
@@ -246,7 +248,7 @@ fn socket(url: &Url) -> Result<Address, InvalidText> {
     if url.host_str().is_some_and(|host| host != SOCKET_HOST) {
         return invalid_url("must have no host after unix://", remedy);
     }
-    match decoded(url.path())? {
+    match percent_decode_non_empty(url.path())? {
         Some(path) if path.len() <= SOCKET_PATH_LIMIT_BYTES && path.len() > 1 => {
             Ok(Address::Unix { path: PathBuf::from(path) })
         }
@@ -265,7 +267,7 @@ fn database(text: &str) -> Result<u32, InvalidText> {
 }
 
 /// Percent-decodes a text; `None` if it is empty.
-fn decoded(text: &str) -> Result<Option<String>, InvalidText> {
+fn percent_decode_non_empty(text: &str) -> Result<Option<String>, InvalidText> {
     // Reject an incomplete escape, which the `percent_encoding` crate would leave unchanged.
     let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
     if !text.split('%').skip(1).all(is_escape) {

@@ -198,7 +198,7 @@ impl Voter {
                 .connector
                 .kind
                 .members()
-                .and_then(|members| members.hidden())
+                .and_then(|members| members.sentinel_discovery_error())
                 .map(Box::new),
         }
     }
@@ -239,9 +239,10 @@ impl Voter {
         let step_timeout = timeout.max(CONNECT_STEP_TIMEOUT);
         let mut connecting = pin!(self.connection(timeout.max(CONNECT_TIMEOUT / CONNECT_TIMEOUT_FACTOR)));
         let error = loop {
-            let last_step = self.shared().connector.last_step().latest(began);
+            let last_connect_progress = self.shared().connector.last_connect_progress().latest(began);
             // A server that has been slow so far gets more time.
-            let deadline = last_step.plus(step_timeout + last_step.leader_elapsed(began));
+            let deadline =
+                last_connect_progress.plus(step_timeout + last_connect_progress.leader_elapsed(began));
             let left = deadline.observer_elapsed(clock::now().at);
             match tokio::time::timeout(left, &mut connecting).await {
                 Ok(Ok(_)) => return,
@@ -322,7 +323,7 @@ impl Voter {
     ) -> oneshot::Receiver<()> {
         let (release, acknowledgement) =
             PendingRelease::new(Arc::clone(&self.key_prefix), scope, ballot, timeout, ttl);
-        lock(&self.root.owed_releases).add(release, self);
+        lock(&self.root.release_retries).add(release, self);
         acknowledgement
     }
 
@@ -338,7 +339,7 @@ impl Voter {
         listener: mpsc::Sender<Box<Notification>>,
     ) -> Option<impl Future<Output = ()> + use<>> {
         self.root.subscriptions.add_listener(scope, listener);
-        let mut task = self.shared().record_changed(scope.keys.notification())?;
+        let mut task = self.shared().schedule_subscription_update(scope.keys.notification())?;
         Some(async move { while task.changed().await.is_ok() {} })
     }
 
@@ -346,7 +347,7 @@ impl Voter {
     pub fn stop_listening(&self, scope: &Scope, listener: &mpsc::Sender<Box<Notification>>) {
         let channel = scope.keys.notification();
         if self.shared().subscriptions.remove_listener(channel, listener) {
-            self.shared().record_changed(channel);
+            self.shared().schedule_subscription_update(channel);
         }
     }
 

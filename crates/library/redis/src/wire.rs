@@ -8,7 +8,7 @@ use std::time::Duration;
 use quorate_proto::{
     GrantTerm, HostClockReading, Instance, LeaseKey, ListVersion, MAX_TTL, MIN_TTL, Memory, Observation,
     Operation, RecordLocation, RecordVersion, Refusal, ServerUse, TERM_LIMIT, TRUST_REMEDY,
-    VersionComparison, VoterRenameRequest, VoterRequest, VoterResponse, trust_of_format,
+    VersionComparison, VoterRenameRequest, VoterRequest, VoterResponse, trust_mode_of_stored_format,
 };
 
 use super::Endpoint;
@@ -49,7 +49,7 @@ impl<F: FnMut(&str)> Arguments<F> {
         match request.operation {
             Operation::Observe { proposal, options } => {
                 match proposal {
-                    Some(bits) => self.show(format_args!("{bits:032x}")),
+                    Some(bits) => self.push_formatted(format_args!("{bits:032x}")),
                     None => self.text(""),
                 }
                 let letter = |is_set, letter| if is_set { letter } else { "" };
@@ -57,11 +57,12 @@ impl<F: FnMut(&str)> Arguments<F> {
                 let unused = letter(options.checks_server_unused, "u");
                 let unchanged =
                     options.unchanged.map(|time| time.as_millis().to_string()).unwrap_or_default();
-                let claim = options.claim.map(|claim| claim_text(claim, scope)).unwrap_or_default();
-                self.show(format_args!("{marks}{unused}{unchanged}{claim}"));
+                let claim =
+                    options.claim.map(|claim| format_rename_request(claim, scope)).unwrap_or_default();
+                self.push_formatted(format_args!("{marks}{unused}{unchanged}{claim}"));
             }
             Operation::Grant { ballot, ttl, seen, key_did_not_expire, term } => {
-                self.show(ballot);
+                self.push_formatted(ballot);
                 self.ms(ttl);
                 let (mode, term) = match term {
                     GrantTerm::Proposed(term) if seen.released => ("released", term),
@@ -70,23 +71,23 @@ impl<F: FnMut(&str)> Arguments<F> {
                     GrantTerm::Adopt(term) => ("adopt", term),
                 };
                 self.text(mode);
-                self.show(term);
+                self.push_formatted(term);
                 self.instance(Some(seen.instance));
-                self.show(seen.version);
+                self.push_formatted(seen.version);
                 self.flag(key_did_not_expire);
                 self.text(who);
             }
             Operation::Confirm { ballot, term, ttl } => {
-                self.show(ballot);
-                self.show(term);
+                self.push_formatted(ballot);
+                self.push_formatted(term);
                 self.ms(ttl);
             }
             Operation::Release { ballot } => {
-                self.show(ballot);
+                self.push_formatted(ballot);
                 self.text(scope.keys.notification());
             }
             Operation::Join { instance, floor, add, waited, ttl, unused_for } => {
-                self.show(instance);
+                self.push_formatted(instance);
                 self.optional(floor);
                 self.ms(add);
                 self.ms(waited);
@@ -95,8 +96,8 @@ impl<F: FnMut(&str)> Arguments<F> {
                 self.text(scope.lists().address_of(&scope.voter).unwrap_or_default());
             }
             Operation::Raise { instance, floor } => {
-                self.show(instance);
-                self.show(floor);
+                self.push_formatted(instance);
+                self.push_formatted(floor);
             }
         }
     }
@@ -122,7 +123,7 @@ impl<F: FnMut(&str)> Arguments<F> {
         (self.push)(text);
     }
 
-    fn show(&mut self, value: impl Display) {
+    fn push_formatted(&mut self, value: impl Display) {
         self.scratch.clear();
         // Writing to a string cannot fail.
         let _ = write!(self.scratch, "{value}");
@@ -131,7 +132,7 @@ impl<F: FnMut(&str)> Arguments<F> {
 
     fn optional(&mut self, value: Option<impl Display>) {
         match value {
-            Some(value) => self.show(value),
+            Some(value) => self.push_formatted(value),
             None => self.text(""),
         }
     }
@@ -141,11 +142,11 @@ impl<F: FnMut(&str)> Arguments<F> {
     }
 
     fn ms(&mut self, duration: Duration) {
-        self.show(duration.as_millis());
+        self.push_formatted(duration.as_millis());
     }
 }
 
-fn claim_text(claim: VoterRenameRequest, scope: &Scope) -> String {
+fn format_rename_request(claim: VoterRenameRequest, scope: &Scope) -> String {
     let lists = scope.lists();
     let entry = |name: &Arc<str>| Some(format!("{name}={}", lists.address_of(name)?));
     let addresses: Vec<_> = lists.names().iter().filter_map(entry).collect();
@@ -187,7 +188,7 @@ pub(super) fn parse_response(
             return Ok(ParsedResponse { response: VoterResponse::Replica, details: None, error: failure });
         }
         ("mismatch", [has_holder, ours, format, electorate, voter], _) => {
-            return Ok(mismatch(
+            return Ok(parse_mismatch(
                 scope,
                 endpoint,
                 list,
@@ -198,7 +199,7 @@ pub(super) fn parse_response(
         }
         ("amnesia", [], _) => VoterResponse::Amnesia,
         ("observed", rest, Operation::Observe { .. }) => {
-            return observed(rest).ok_or_else(|| match rest.get(TTL_FIELD) {
+            return parse_observation(rest).ok_or_else(|| match rest.get(TTL_FIELD) {
                 Some(ttl) if !ttl.is_empty() && stored_ttl(ttl).is_none() => VoterError::with(
                     VoterErrorKind::Malformed,
                     format!("the TTL of its record is {ttl:?} ms"),
@@ -211,7 +212,7 @@ pub(super) fn parse_response(
             version: number(version).ok_or_else(malformed)?,
         },
         ("refused", [why], Operation::Grant { .. } | Operation::Join { .. } | Operation::Raise { .. }) => {
-            VoterResponse::Refused(refusal(why).ok_or_else(malformed)?)
+            VoterResponse::Refused(parse_refusal(why).ok_or_else(malformed)?)
         }
         ("confirmed", [term], Operation::Confirm { .. }) => {
             VoterResponse::Confirmed { term: number(term).ok_or_else(malformed)? }
@@ -253,7 +254,7 @@ const MEMORY_FIELDS: usize = 9;
 /// The index of the holder's TTL in the fields of a poll's response.
 const TTL_FIELD: usize = 17;
 
-fn memory(fields: &[&str]) -> Option<Memory> {
+fn parse_memory(fields: &[&str]) -> Option<Memory> {
     let &[instance, has_floor, highest, waited, age, unused_for, longest_ttl, lost_ttl, removals] = fields
     else {
         return None;
@@ -276,7 +277,7 @@ fn memory(fields: &[&str]) -> Option<Memory> {
     })
 }
 
-fn observed(fields: &[&str]) -> Option<ParsedResponse> {
+fn parse_observation(fields: &[&str]) -> Option<ParsedResponse> {
     let (of_memory, others) = fields.split_at_checked(MEMORY_FIELDS)?;
     let (&[time_us, run, electorate, place, holder, version, released, term, ttl], others) =
         others.split_first_chunk()?;
@@ -292,7 +293,7 @@ fn observed(fields: &[&str]) -> Option<ParsedResponse> {
         "memory" => RecordLocation::Memory,
         _ => return None,
     };
-    let memory = memory(of_memory)?;
+    let memory = parse_memory(of_memory)?;
     let observation = Observation {
         standing: memory.standing(place),
         memory,
@@ -339,7 +340,7 @@ fn observed(fields: &[&str]) -> Option<ParsedResponse> {
 
 /// Interprets a `mismatch` response. An empty field has not been written yet, and does not count as a
 /// difference.
-fn mismatch(
+fn parse_mismatch(
     scope: &Scope,
     endpoint: &Endpoint,
     list: ListVersion,
@@ -359,7 +360,11 @@ fn mismatch(
         return VoterResponse::LaterList(version).into();
     }
     // Compare the formats first, because in another format the remaining fields may mean something else.
-    let modes = if is_foreign { trust_of_format(format).zip(trust_of_format(ours)) } else { None };
+    let modes = if is_foreign {
+        trust_mode_of_stored_format(format).zip(trust_mode_of_stored_format(ours))
+    } else {
+        None
+    };
     let detail = if let Some((theirs, ours)) = modes {
         format!("trustServers there: {theirs}, here: {ours}")
     } else if is_foreign {
@@ -398,7 +403,7 @@ fn mismatch(
     }
 }
 
-fn refusal(why: &str) -> Option<Refusal> {
+fn parse_refusal(why: &str) -> Option<Refusal> {
     Some(match why {
         "joining" => Refusal::Joining,
         "released" => Refusal::Released,

@@ -25,7 +25,7 @@ use quorate_host::clock;
 use quorate_host::random::KeyedHasher;
 use tokio::sync::oneshot;
 
-pub(crate) use self::dispatcher::{Dispatcher, Ticket};
+pub(crate) use self::dispatcher::{Dispatcher, RenewalTicket};
 use self::dispatcher::{Dispatchers, RenewalState};
 pub use self::pace::{Pace, UncollectedLock};
 pub use self::places::{LimitExceeded, RequestLimiter, RequestReservation};

@@ -40,10 +40,10 @@ pub struct ElectionProgress {
     pub is_queued: bool,
     /// A try-lock should give up, because it would have to wait for recently started voters, or for the lease
     /// of a holder that may have crashed.
-    pub cannot_succeed: bool,
+    pub try_lock_cannot_succeed: bool,
     /// The candidate is a lock that is still campaigning, or has given up and is finishing its last requests,
     /// such as storing how long it has waited.
-    pub is_trying: bool,
+    pub is_lock_attempt_running: bool,
     /// How a voter's election record conflicts with the configuration, while the conflict keeps this candidate
     /// from being elected.
     pub foreign: Option<ForeignRecord>,

@@ -44,7 +44,7 @@ use self::debug_log::DebugLog;
 pub(super) use self::debug_log::candidate_span;
 pub(super) use self::event_loop::{EventLoop, run};
 use self::follow_ups::{FollowUp, FollowUps};
-use self::inertness::Inertness;
+use self::inertness::ReportedInertReasons;
 use self::leadership::Leadership;
 use self::linger::Linger;
 use self::lock_queue::LockQueueing;
@@ -112,7 +112,7 @@ struct Driver<W> {
     // State for logs, metrics and the status. No decision of the protocol core depends on these fields.
     reporter: Reporter,
     predecessor: Predecessor,
-    inertness: Inertness,
+    inertness: ReportedInertReasons,
     waits: WaitReport,
     quorum_log: QuorumLog,
     debug_log: DebugLog,
@@ -157,7 +157,7 @@ impl<W: Work> Driver<W> {
             linger: Linger::default(),
             reporter: Reporter::new(handle, voter_health, metrics_sink, progress, lock_log),
             predecessor: Predecessor::new(Arc::clone(&candidate_info.voters), timing.ttl),
-            inertness: Inertness::default(),
+            inertness: ReportedInertReasons::default(),
             waits: WaitReport::default(),
             quorum_log: QuorumLog::default(),
             debug_log: DebugLog::default(),

@@ -24,7 +24,7 @@ use tokio::sync::{broadcast, watch};
 pub use self::driver::{DriverHandle, LeaderChange};
 use self::state::SharedState;
 pub(super) use self::steering::OperatorState;
-pub use self::steering::{CountedChange, EndedTerm, EventSink, OtherClusters, SteeringHandle};
+pub use self::steering::{CountedChange, EndedTerm, EventSink, OtherClusterCandidates, SteeringHandle};
 pub use self::work::WorkHandle;
 use super::candidate_info::CandidateInfo;
 use super::events::{ElectionEvent, ElectionEventKind, Leader, rfc3339};
@@ -70,7 +70,7 @@ impl ElectionHandle {
 
     /// How many candidates run in other clusters, as last read from the voters.
     #[must_use]
-    pub fn other_clusters(&self) -> OtherClusters {
+    pub fn other_clusters(&self) -> OtherClusterCandidates {
         self.observations().operator_state.other_clusters
     }
 
@@ -260,7 +260,9 @@ impl ElectionHandle {
     /// once, the process must not be shutting down, and the work must not be stuck, preparing or unhealthy.
     #[must_use]
     pub fn is_able(&self) -> bool {
-        self.shared.has_reached_quorum.load(Ordering::Relaxed) && !self.is_ending() && self.work().can_begin()
+        self.shared.has_reached_quorum.load(Ordering::Relaxed)
+            && !self.is_ending()
+            && self.work().can_start_work()
     }
 
     /// A message with cause and remedy, if this candidate has `formerVoters` and lacks a majority of the new

@@ -164,11 +164,11 @@ impl InFlight {
             self.open = Vec::new();
         }
         self.sent_count -= 1;
-        self.record_speed(&sent, &reply);
+        self.update_slow_voters(&sent, &reply);
         Some(Box::new(CompletedRequest { sent, reply }))
     }
 
-    fn record_speed(&mut self, sent: &SentRequest, reply: &Reply) {
+    fn update_slow_voters(&mut self, sent: &SentRequest, reply: &Reply) {
         if reply
             .error
             .as_ref()
@@ -209,7 +209,7 @@ impl InFlight {
     }
 
     /// The voters whose shortest round trip is at most `limit`.
-    pub(super) fn voters_within(&self, limit: Duration) -> VoterSet {
+    pub(super) fn voters_within_round_trip(&self, limit: Duration) -> VoterSet {
         let is_within = |&index: &VoterIndex| {
             self.voters[index].voter.shortest_round_trip().is_some_and(|took| took <= limit)
         };

@@ -52,7 +52,7 @@ pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecor
 pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
 pub use gate_metrics::{PublisherErrorKind, PublisherName};
 pub use handle::{
-    CountedChange, DriverHandle, ElectionHandle, EndedTerm, EventSink, LeaderChange, OtherClusters,
+    CountedChange, DriverHandle, ElectionHandle, EndedTerm, EventSink, LeaderChange, OtherClusterCandidates,
     SteeringHandle, WorkHandle,
 };
 pub use idle_polls::poll_voters;
@@ -285,7 +285,7 @@ impl ElectionTask {
         );
         if self.settings.policy.acquires_optimistically() {
             let known: Vec<_> = dependencies.voters.iter().map(ScopedVoter::known).collect();
-            candidate.expect_free(clock::now().at, &known);
+            candidate.assume_lease_is_free(clock::now().at, &known);
         }
         let control::ControlReceiver { inbox, progress } = self.control_receiver;
         let inputs = driver::TaskInputs {

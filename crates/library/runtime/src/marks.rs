@@ -15,7 +15,7 @@ use quorate_proto::{
 use crate::port::ScopedVoter;
 
 /// How many names are polled concurrently: enough to fill batches, but too few to delay a renewal.
-const MAX_CONCURRENT: usize = 64;
+const MAX_CONCURRENT_POLLS: usize = 64;
 
 impl ScopedVoter {
     /// Stores this host's clock reading on the record of each held lease among `names`. Returns `false` at the
@@ -23,13 +23,13 @@ impl ScopedVoter {
     pub async fn store_wait_time_for_held(&self, names: &[String], timeout: Duration) -> bool {
         let mark = |index: usize| {
             let voter = self.for_election(&names[index]);
-            async move { voter.mark_if_held(timeout).await.ok_or(()) }
+            async move { voter.store_wait_time_if_held(timeout).await.ok_or(()) }
         };
-        let marking = stream::iter(0..names.len()).map(mark).buffer_unordered(MAX_CONCURRENT);
+        let marking = stream::iter(0..names.len()).map(mark).buffer_unordered(MAX_CONCURRENT_POLLS);
         marking.try_collect::<()>().await.is_ok()
     }
 
-    async fn mark_if_held(&self, timeout: Duration) -> Option<()> {
+    async fn store_wait_time_if_held(&self, timeout: Duration) -> Option<()> {
         let seen = self.poll(Operation::observe(None).into(), timeout).await?.seen;
         if seen.released {
             return Some(());

@@ -40,18 +40,21 @@ pub struct Metrics {
 }
 
 impl Metrics {
-    /// Creates all series of a single election or a set, at 0. In a set with at most `max_named` elections,
+    /// Creates all series of a single election or a set, at 0. In a set with at most `max_elections_with_own_series` elections,
     /// each election also has series under its own name.
     ///
     /// # Errors
     ///
     /// If two families have one name, or a label is wrong: a bug.
-    pub fn new(info: &CandidateInfo, max_named: usize) -> Result<Self, prometheus::Error> {
+    pub fn new(
+        info: &CandidateInfo,
+        max_elections_with_own_series: usize,
+    ) -> Result<Self, prometheus::Error> {
         let registry = Registry::new();
         let families = Families::register(&registry)?;
         families.build_info.get_metric_with_label_values(&[env!("CARGO_PKG_VERSION")])?.set(1.0);
         let series = Arc::new(Series::new(&families, info)?);
-        let elections = Mutex::new(ElectionSeries::new(&families, info, max_named)?);
+        let elections = Mutex::new(ElectionSeries::new(&families, info, max_elections_with_own_series)?);
         Ok(Self { registry, families, series, elections, idle_poll_handle: None, admission: None })
     }
 
@@ -89,13 +92,13 @@ impl Metrics {
 
     fn gather(&self, elections: &[ElectionHandle]) -> Result<Vec<MetricFamily>, prometheus::Error> {
         let now = clock::now();
-        self.series.read(elections, now);
+        self.series.update_gauges(elections, now);
         if let Some(handle) = elections.first().or(self.idle_poll_handle.as_ref()) {
-            self.series.read_voters(&self.families, handle, now);
+            self.series.update_voter_gauges(&self.families, handle, now);
         }
         // Keep the lock while gathering, because a concurrent scrape removes and recreates the series of churn.
         let mut series = self.elections.lock().unwrap_or_else(PoisonError::into_inner);
-        series.read(&self.families, elections, now)?;
+        series.update_gauges(&self.families, elections, now)?;
         let mut families = self.registry.gather();
         drop(series);
         families.extend(load::families(self.admission.as_slice())?);

@@ -41,14 +41,14 @@ impl NodeResources {
         &self,
         task: &mut ElectionTask,
         voters: impl Iterator<Item = ScopedVoter>,
-        takes_turns: bool,
+        uses_lock_queue: bool,
     ) -> (ReleaseListener, mpsc::Receiver<Box<Notification>>) {
         let (releases, notifications) = ReleaseListener::new(voters);
         task.admission_state = AdmissionState::new(self.admission.clone());
         task.driver_handle.set_admission(&self.admission);
         task.shared_pollers = self.shared_pollers.clone();
-        task.queue_client =
-            takes_turns.then(|| Box::new(LockQueueClient::new(Arc::clone(&self.queues), releases.clone())));
+        task.queue_client = uses_lock_queue
+            .then(|| Box::new(LockQueueClient::new(Arc::clone(&self.queues), releases.clone())));
         (releases, notifications)
     }
 }

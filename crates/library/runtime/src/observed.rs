@@ -329,7 +329,9 @@ impl Observations {
 
     /// How many voters hold this leader's lease, excluding voters whose last acknowledgement has expired.
     pub(super) fn voters_held(&self, list: VoterList, leads: bool, now: Moment) -> usize {
-        self.voters_matching(|voter| leads && voter.holds_us(now)).intersection(list.deciding()).len()
+        self.voters_matching(|voter| leads && voter.holds_us(now))
+            .intersection(list.voters_counted_for_quorum())
+            .len()
     }
 
     /// The voters that hold another candidate's unexpired lease, or the lock of a client other than Quorate.

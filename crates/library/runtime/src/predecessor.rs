@@ -380,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn reelection_after_own_lapse_is_reported_as_expiry() {
+    fn reelection_after_own_lease_ran_out_is_reported_as_expiry() {
         let mut predecessor = predecessor();
         predecessor.record_own_end(Ballot(1), at(10), false);
         assert_eq!(predecessor.take_outcome(at(13)), (ElectionReason::Expired, Some(Duration::from_secs(3))));
@@ -388,7 +388,7 @@ mod tests {
 
     /// The record may be that of a leader that had crashed long before this candidate started.
     #[test]
-    fn leaderless_gap_requires_observed_renewal() {
+    fn leaderless_time_is_reported_only_if_previous_leader_was_seen_renewing() {
         for (renewed, gap) in [(false, None), (true, Some(Duration::from_secs(11)))] {
             let mut predecessor = predecessor();
             observe_other_leader(&mut predecessor, 0, 10, false, false);
@@ -398,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn release_after_lapse_is_reported_as_expiry() {
+    fn release_after_lease_ran_out_is_reported_as_expiry() {
         let mut ourselves = predecessor();
         ourselves.record_own_end(OTHER, at(10), false);
         let mut another = predecessor();
@@ -416,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn quick_election_implies_release_despite_overwritten_records() {
+    fn quick_takeover_is_reported_as_release_despite_overwritten_lease_records() {
         for (second, why, gap) in [(12, ElectionReason::Released, 1), (16, ElectionReason::Expired, 6)] {
             let mut predecessor = predecessor();
             (0..3).for_each(|voter| observe_other_leader(&mut predecessor, voter, 10, false, true));
@@ -429,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn release_below_quorum_is_reported_as_expiry() {
+    fn release_at_minority_of_voters_is_reported_as_expiry() {
         for (voters, why) in [(0..1, ElectionReason::Expired), (0..2, ElectionReason::Released)] {
             let mut observed = predecessor();
             observe_other_leader(&mut observed, 2, 1, false, false);
@@ -492,7 +492,7 @@ mod tests {
     }
 
     #[test]
-    fn release_notification_counts_only_if_grants_confirm() {
+    fn takeover_is_reported_as_release_only_if_grants_confirm_notification() {
         let mut predecessor = predecessor();
         observe_other_leader(&mut predecessor, 0, 10, false, true);
         // The first attempt failed, because the notification was false. The next one waited.

@@ -8,23 +8,23 @@ use quorate_proto::{Moment, leader_validity};
 #[derive(Debug)]
 pub(super) struct Renewals {
     ttl: Duration,
-    open: Option<Moment>,
+    pending_since: Option<Moment>,
 }
 
 impl Renewals {
     pub(super) fn new(ttl: Duration) -> Self {
-        Self { ttl, open: None }
+        Self { ttl, pending_since: None }
     }
 
     /// Records that a leader sent confirms to at least a quorum. Returns whether the previous round has
     /// failed.
     pub(super) fn sent(&mut self, at: Moment) -> bool {
-        self.open.replace(at).is_some()
+        self.pending_since.replace(at).is_some()
     }
 
     /// Records the end of the leadership. Returns whether a round was under way.
     pub(super) fn ended(&mut self) -> bool {
-        self.open.take().is_some()
+        self.pending_since.take().is_some()
     }
 
     /// Records that the validity was extended from `before` to `until`. If the current round is now complete,
@@ -38,7 +38,7 @@ impl Renewals {
         until: Moment,
     ) -> Option<(Duration, f64)> {
         let sent = until.minus(leader_validity(self.ttl));
-        self.open.take_if(|open| open.is_at_or_before(sent))?;
+        self.pending_since.take_if(|pending_since| pending_since.is_at_or_before(sent))?;
         let left = before.observer_elapsed(now);
         Some((now.leader_elapsed(sent), left.as_secs_f64() / self.ttl.as_secs_f64()))
     }

@@ -9,7 +9,7 @@ pub fn shared_node<'a>(
     list: VoterList,
     node_of: impl Fn(VoterIndex) -> Option<&'a str>,
 ) -> Option<(&'a str, VoterSet)> {
-    let deciding = list.deciding();
+    let deciding = list.voters_counted_for_quorum();
     deciding.iter().filter_map(&node_of).find_map(|node| {
         let there: VoterSet = deciding.iter().filter(|&voter| node_of(voter) == Some(node)).collect();
         (there.len() > 1 && !list.is_quorum(deciding.without(there))).then_some((node, there))
@@ -21,7 +21,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shared_node_is_reported_if_loss_breaks_quorum() {
+    fn node_hosting_several_voters_is_reported_if_node_failure_breaks_quorum() {
         for (nodes, expected) in [
             ("a b c", None),
             ("a b b", Some(("b", 2))),

@@ -18,7 +18,7 @@ fn capture_log(action: impl FnOnce()) -> String {
 }
 
 #[test]
-fn sealing_past_soft_deadline_logs_jeopardy_once() {
+fn stopping_work_after_soft_deadline_logs_jeopardy_once() {
     let now = clock::now();
     let elected_handle = || {
         let handle = DriverHandle::new(
@@ -30,21 +30,21 @@ fn sealing_past_soft_deadline_logs_jeopardy_once() {
     };
     let past_soft = Now { at: now.at.plus(TTL.saturating_sub(MARGINS.stop_grace)), ..now };
     let handle = elected_handle();
-    assert_eq!(handle.for_work().seal_past_soft(now), StopDecision::Leads);
+    assert_eq!(handle.for_work().seal_past_soft_deadline(now), StopDecision::MayContinue);
     let log = capture_log(|| {
-        assert_eq!(handle.for_work().seal_past_soft(past_soft), StopDecision::RanOut);
+        assert_eq!(handle.for_work().seal_past_soft_deadline(past_soft), StopDecision::RanOut);
         handle.report_jeopardy(past_soft);
     });
     assert_eq!(log.matches("in jeopardy").count(), 1, "{log}");
-    assert_eq!(handle.for_work().seal_past_soft(past_soft), StopDecision::GivenUp);
+    assert_eq!(handle.for_work().seal_past_soft_deadline(past_soft), StopDecision::GivenUp);
     assert!(handle.holds(past_soft.at) && handle.claim().unwrap().sealed);
     let handle = elected_handle();
     handle.give_up(now, EndReason::Resigned);
     assert_eq!(
-        handle.for_work().seal_past_soft(past_soft),
+        handle.for_work().seal_past_soft_deadline(past_soft),
         StopDecision::GivenUp,
         "it was resigned, and did not run out"
     );
     handle.withdraw(now, EndReason::Lost);
-    assert_eq!(handle.for_work().seal_past_soft(past_soft), StopDecision::GivenUp);
+    assert_eq!(handle.for_work().seal_past_soft_deadline(past_soft), StopDecision::GivenUp);
 }

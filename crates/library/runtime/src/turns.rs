@@ -40,37 +40,41 @@ const MAX_RECENT_NAMES: usize = 256;
 pub(crate) struct LockQueues {
     hasher: KeyedHasher,
     process: u64,
-    tickets: AtomicU32,
+    ticket_counter: AtomicU32,
     /// Hashes of the lock names that this process has held.
-    held: [AtomicU64; MAX_RECENT_NAMES],
+    held_name_hashes: [AtomicU64; MAX_RECENT_NAMES],
     /// When a queue request last failed at each voter.
-    failed: Mutex<Vec<Option<Moment>>>,
+    last_failure_by_voter: Mutex<Vec<Option<Moment>>>,
 }
 
 impl LockQueues {
     pub(crate) fn new(voters: usize) -> Self {
         let hasher = KeyedHasher::default();
         let process = random::u64_with_fallback();
-        let held = std::array::from_fn(|_| AtomicU64::new(0));
-        let failed = Mutex::new(vec![None; voters]);
-        Self { hasher, process, tickets: AtomicU32::new(0), held, failed }
+        let held_name_hashes = std::array::from_fn(|_| AtomicU64::new(0));
+        let last_failure_by_voter = Mutex::new(vec![None; voters]);
+        Self { hasher, process, ticket_counter: AtomicU32::new(0), held_name_hashes, last_failure_by_voter }
     }
 
     fn slot(&self, name: &str) -> (&AtomicU64, u64) {
         let hash = self.hasher.hash_one(name);
-        (&self.held[usize::from(hash.to_le_bytes()[0]) % MAX_RECENT_NAMES], hash)
+        (&self.held_name_hashes[usize::from(hash.to_le_bytes()[0]) % MAX_RECENT_NAMES], hash)
     }
 
     /// The voters whose queues to try, sorted by name so that all processes choose the same queue. A voter
     /// that has failed recently is used only if no other voter is left.
     fn voters_in_order(&self, voters: &[ScopedVoter]) -> Vec<usize> {
         let now = clock::now().at;
-        let failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
-        let has_failed =
-            |index: &usize| failed[*index].is_some_and(|at| now.observer_elapsed(at) < FAILURE_COOLDOWN);
+        let last_failure_by_voter = self.last_failure_by_voter.lock().unwrap_or_else(PoisonError::into_inner);
+        let has_failed = |index: &usize| {
+            last_failure_by_voter[*index].is_some_and(|at| now.observer_elapsed(at) < FAILURE_COOLDOWN)
+        };
         // Use only the voters that currently count for a quorum: before a change of voters begins, some waiters
         // may not know the new voters.
-        let deciding = voters.first().map(|one| one.scope.lists().list().deciding()).unwrap_or_default();
+        let deciding = voters
+            .first()
+            .map(|one| one.scope.lists().list().voters_counted_for_quorum())
+            .unwrap_or_default();
         let mut all: Vec<_> = deciding.iter().filter(|&index| !voters[index].voter.is_silent()).collect();
         all.sort_by_key(|&index| voters[index].voter.name());
         let (avoided, healthy): (Vec<_>, Vec<_>) = all.into_iter().partition(has_failed);
@@ -78,13 +82,14 @@ impl LockQueues {
     }
 
     fn record_failure(&self, voter: usize) {
-        self.failed.lock().unwrap_or_else(PoisonError::into_inner)[voter] = Some(clock::now().at);
+        self.last_failure_by_voter.lock().unwrap_or_else(PoisonError::into_inner)[voter] =
+            Some(clock::now().at);
     }
 }
 
 /// The queue position that a [`Waiter`] reports to its candidate.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum QueueUpdate {
+enum ReportedQueuePosition {
     Nothing,
     /// The lease is free, and nobody waits. The waiter has not entered the queue.
     NoQueue,
@@ -99,7 +104,7 @@ pub(crate) struct LockQueueClient {
     /// Keeps the [`Waiter`] task running. Dropping the guard leaves the queue.
     waiter: Option<DropGuard>,
     /// Updates from the [`Waiter`] task. `Some` only while the candidate waits for its turn.
-    update: Option<watch::Receiver<QueueUpdate>>,
+    update: Option<watch::Receiver<ReportedQueuePosition>>,
     /// Cancelling this token gives the candidate its turn, regardless of its position in the queue.
     stop_waiting: CancellationToken,
     /// Since when all polls have shown the lease free, and with which term.
@@ -178,23 +183,26 @@ impl LockQueueClient {
     /// Waits for an update from the queue, and returns it as an event for the core. Cancel-safe.
     pub(crate) async fn next(&mut self) -> Event {
         let Some(update) = &mut self.update else { return std::future::pending().await };
-        let update =
-            if update.changed().await.is_ok() { *update.borrow_and_update() } else { QueueUpdate::Turn };
+        let update = if update.changed().await.is_ok() {
+            *update.borrow_and_update()
+        } else {
+            ReportedQueuePosition::Turn
+        };
         match update {
-            QueueUpdate::Nothing | QueueUpdate::Behind => {
+            ReportedQueuePosition::Nothing | ReportedQueuePosition::Behind => {
                 self.has_queued_behind_others = true;
                 return Event::Wake;
             }
-            QueueUpdate::NoQueue => self.waiter = None,
-            QueueUpdate::Turn => {}
+            ReportedQueuePosition::NoQueue => self.waiter = None,
+            ReportedQueuePosition::Turn => {}
         }
         self.update = None;
-        Event::Turn { has_waited: update == QueueUpdate::Turn }
+        Event::Turn { has_waited: update == ReportedQueuePosition::Turn }
     }
 
     fn enter(&mut self, visit: QueueOperation) -> Event {
         let left_queue = CancellationToken::new();
-        let (update, receiver) = watch::channel(QueueUpdate::Nothing);
+        let (update, receiver) = watch::channel(ReportedQueuePosition::Nothing);
         let queues = Arc::clone(&self.queues);
         let releases = self.releases.clone();
         (self.stop_waiting, self.free_since) = (left_queue.child_token(), None);
@@ -213,7 +221,7 @@ impl LockQueueClient {
 struct Waiter {
     queues: Arc<LockQueues>,
     releases: ReleaseListener,
-    update: watch::Sender<QueueUpdate>,
+    update: watch::Sender<ReportedQueuePosition>,
     is_held: Arc<AtomicBool>,
     /// Ends the wait for the turn. A child token of `left_queue`.
     stop_waiting: CancellationToken,
@@ -226,8 +234,11 @@ impl Waiter {
         let timeout = self.timeout();
         for index in self.queues.voters_in_order(voters) {
             let ScopedVoter { voter, scope } = &voters[index];
-            let ticket =
-                voter.ticket(scope, self.queues.process, self.queues.tickets.fetch_add(1, Ordering::Relaxed));
+            let ticket = voter.ticket(
+                scope,
+                self.queues.process,
+                self.queues.ticket_counter.fetch_add(1, Ordering::Relaxed),
+            );
             let Err(error) = self.queue(&ticket, first_visit, timeout).await else { return };
             tracing::debug!(parent: &self.span(), voter = voter.name(), %error, "cannot use the queue of a voter");
             self.queues.record_failure(index);
@@ -263,7 +274,7 @@ impl Waiter {
             visited = ticket.visit(visit, timeout).await?;
         }
         if visited.is_none() {
-            self.report(QueueUpdate::NoQueue);
+            self.report(ReportedQueuePosition::NoQueue);
             return Ok(());
         }
         self.give_turn().await;
@@ -286,7 +297,7 @@ impl Waiter {
         if ahead == 0 {
             return false;
         }
-        self.report(QueueUpdate::Behind);
+        self.report(ReportedQueuePosition::Behind);
         let usual = (CHECK_INTERVAL_PER_WAITER * ahead).clamp(CHECK_INTERVAL, MAX_VISIT_INTERVAL);
         let mut check = pin!(tokio::time::sleep(check_in.unwrap_or(usual)));
         let mut is_second = ahead == 1;
@@ -328,10 +339,10 @@ impl Waiter {
     /// every release after that poll.
     async fn give_turn(&self) {
         self.subscribe().await;
-        self.report(QueueUpdate::Turn);
+        self.report(ReportedQueuePosition::Turn);
     }
 
-    fn report(&self, update: QueueUpdate) {
+    fn report(&self, update: ReportedQueuePosition) {
         self.update.send_if_modified(|known| std::mem::replace(known, update) != update);
     }
 }

@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn verify_calls_during_round_share_next_round() {
+    fn verify_calls_during_running_verification_are_batched_into_next() {
         let (inbox, _reader) = Inbox::new();
         let mut verify_rounds = VerifyRounds::new(inbox);
         let now = Moment::default();

@@ -30,7 +30,7 @@ const HEALTHY_AFTER_TTL_DIVISOR: u32 = 2;
 pub(crate) struct MembersRead {
     responses: Responses,
     /// Whether this process has asked for a share of the set's elections.
-    wants_share: bool,
+    wants_share_of_elections: bool,
 }
 
 pub(crate) struct Rebalancer {
@@ -85,14 +85,18 @@ impl Rebalancer {
     pub(crate) fn renew(
         &self,
         roster_store: RosterStore,
-        wants_share: bool,
+        wants_share_of_elections: bool,
     ) -> impl Future<Output = MembersRead> + use<> {
-        let note = self.note(if wants_share { self.weight.to_string() } else { String::new() });
-        async move { MembersRead { responses: roster_store.members(&note).await, wants_share } }
+        let note = self.note(if wants_share_of_elections { self.weight.to_string() } else { String::new() });
+        async move { MembersRead { responses: roster_store.members(&note).await, wants_share_of_elections } }
     }
 
     /// Updates the set's members from the voters that responded. If none did, nothing changes.
-    pub(crate) fn learn(&mut self, set: &str, MembersRead { responses, wants_share }: MembersRead) {
+    pub(crate) fn learn(
+        &mut self,
+        set: &str,
+        MembersRead { responses, wants_share_of_elections }: MembersRead,
+    ) {
         self.balancer.get_or_insert_with(|| Balancer::new(self.elections));
         let was_cut_off = std::mem::replace(&mut self.no_voter_responded, responses.lists().is_empty());
         if self.no_voter_responded {
@@ -103,7 +107,7 @@ impl Rebalancer {
         }
         let listed = responses.notes().filter_map(parse_member).collect();
         let before = std::mem::replace(&mut self.members, listed);
-        if wants_share {
+        if wants_share_of_elections {
             self.members.insert(self.member, self.weight);
         } else {
             self.members.remove(&self.member);
@@ -112,7 +116,7 @@ impl Rebalancer {
             tracing::debug!(
                 election = set,
                 processes = self.members.len(),
-                wants_share,
+                wants_share = wants_share_of_elections,
                 "the processes that share the set have changed"
             );
         }

@@ -21,7 +21,7 @@ use quorate_runtime::admission::Admission;
 use quorate_runtime::{CandidateControl, ElectionEvent, SteeringHandle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use self::clusters::ClusterWatch;
+use self::clusters::OtherClusterMonitor;
 use self::local_candidate::{LocalCandidate, Preference};
 use self::view::RosterView;
 use self::work_steering::{VoterData, WorkSteering};
@@ -85,13 +85,13 @@ pub(crate) struct Steering {
     /// The switchover to request once the current read from the voters has ended.
     pending_switchover: Option<Box<PlannedSwitchover>>,
     view: RosterView,
-    clusters: ClusterWatch,
+    clusters: OtherClusterMonitor,
     pending_actions: PendingActions,
     /// When `decide` last ran, if that was for a set without pauses or switchovers. Limits such decisions under load.
     last_routine_decision: Option<Moment>,
     has_unpublished_status: bool,
     /// Cancelled when the candidacy removes its status from the voters.
-    unlisted: CancellationToken,
+    status_removed: CancellationToken,
     /// When dropped, tells the elections that nobody steers them any more.
     _ended: DropGuard,
 }
@@ -152,11 +152,11 @@ impl Steering {
             previous_roster_store: None,
             entries: SteeringEntries::default(),
             view: RosterView::default(),
-            clusters: ClusterWatch::default(),
+            clusters: OtherClusterMonitor::default(),
             pending_actions: PendingActions::default(),
             last_routine_decision: None,
             has_unpublished_status: false,
-            unlisted: CancellationToken::new(),
+            status_removed: CancellationToken::new(),
             roster_store,
             switchovers,
             directory,
@@ -178,8 +178,8 @@ impl Steering {
     }
 
     /// Whether `decide` may reach another result even without new data from the voters.
-    pub(crate) fn may_change(&self) -> bool {
-        self.pending_actions.may_change
+    pub(crate) fn decision_may_change(&self) -> bool {
+        self.pending_actions.decision_may_change
     }
 
     /// How many processes share the candidacy's set; `None` unless the set is balanced.
@@ -204,7 +204,7 @@ impl Steering {
             }
             // Decide again when an election of a balanced set has a new leader, to choose which process would succeed it.
             Change::Event(_, event)
-                if self.pending_actions.may_change || is_balanced && event.leader.is_some() =>
+                if self.pending_actions.decision_may_change || is_balanced && event.leader.is_some() =>
             {
                 FollowUp::Decision
             }
@@ -280,10 +280,11 @@ impl Steering {
 
     /// Updates the status that this candidate shares with the others. Returns whether it has changed.
     pub(crate) fn refresh(&mut self, requests: &KnownRequests, now: Moment) -> bool {
-        let declines_share = self.directory.is_election_set() && self.directory.declines_share(now);
+        let declines_share_of_elections =
+            self.directory.is_election_set() && self.directory.declines_share_of_elections(now);
         let is_failing =
             self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.entries, now));
-        let has_changed = self.local.refresh(&self.entries, declines_share, is_failing, now);
+        let has_changed = self.local.refresh(&self.entries, declines_share_of_elections, is_failing, now);
         if has_changed {
             let me = &self.local.candidate;
             tracing::debug!(election = %self.directory.candidate_info().election, unable = me.unable,
@@ -298,7 +299,7 @@ impl Steering {
         let RosterView { roster, has_quorum, .. } = &self.view;
         let notes = VoterData { roster, requests: requests.all(), has_quorum: *has_quorum };
         let has_changed = work.refresh(&mut self.local.candidate, &self.entries, notes, now);
-        self.local.set_yields_to_proven(work.rollout().yields_to_proven());
+        self.local.set_yields_to_proven_revision(work.rollout().yields_to_proven_revision());
         has_changed
     }
 
@@ -307,15 +308,15 @@ impl Steering {
         let is_routine = self.is_election_set() && !self.entries.have_requests(requests, now);
         let is_recent = |last| now.observer_elapsed(last) < pacing::decision_gap(self.admission.load());
         if is_routine && self.last_routine_decision.is_some_and(is_recent) {
-            self.pending_actions.may_change = true;
+            self.pending_actions.decision_may_change = true;
             return;
         }
         self.last_routine_decision = is_routine.then_some(now);
         let ttl = self.directory.candidate_info().ttl;
-        let knows_pauses = self.view.knows_pauses(now);
+        let assumes_all_pauses_known = self.view.assumes_all_pauses_known(now);
         let me = &self.local.candidate;
         let roster = &self.view.roster;
-        if knows_pauses && let Some(rebalancer) = &mut self.rebalancer {
+        if assumes_all_pauses_known && let Some(rebalancer) = &mut self.rebalancer {
             rebalancer.rebalance(&mut self.entries, roster, me.priority, now);
         }
         // A member of the set that is missing from the list of candidates may run Quorate 0.1.0-pre2. That
@@ -332,7 +333,7 @@ impl Steering {
             is_election_set: self.directory.is_election_set(),
             is_roster_current: self.view.is_roster_current(),
             awaits_roster: self.view.awaits_roster(),
-            knows_pauses,
+            assumes_all_pauses_known,
             // Delay campaigns until the pauses have been read once. The delay starts only when voters respond,
             // so it leaves time for that read.
             min_defer: if self.view.has_read() {
@@ -342,8 +343,8 @@ impl Steering {
             },
             has_unlisted_members,
             max_propagation: max_propagation_time(ttl, self.voter_timeout()) + slower,
-            yields_to_proven: rollout.is_some_and(Rollout::yields_to_proven),
-            keeps_trial: rollout.is_some_and(|rollout| rollout.keeps_trial(now)),
+            yields_to_proven_revision: rollout.is_some_and(Rollout::yields_to_proven_revision),
+            keeps_trial_leadership: rollout.is_some_and(|rollout| rollout.keeps_trial_leadership(now)),
         };
         let pending_actions = self.entries.decide(&inputs, log);
         self.pending_actions = PendingActions {
@@ -366,7 +367,9 @@ impl Steering {
                     .max(self.rebalancer.as_deref().map_or(MIN_PROPAGATION, Rebalancer::min_interval)),
             ),
             (false, _) => waiting(self.voter_timeout()),
-            (true, PendingActions { awaits_others, .. }) if awaits_others || awaits_work => {
+            (true, PendingActions { awaits_successor_status, .. })
+                if awaits_successor_status || awaits_work =>
+            {
                 waiting(TICK.min(regular))
             }
             (true, _) => NextRead::Regular(regular),
@@ -426,7 +429,11 @@ impl Steering {
         let switchover = requests.all().per_election_note(self.roster_store.topic(), now);
         let index = batch.len();
         if let Some(announcement) = self.roster_store.announcement(Some(note), notified) {
-            batch.push(Announcement { switchover, withdrawn: Some(self.unlisted.clone()), ..announcement });
+            batch.push(Announcement {
+                switchover,
+                withdrawn: Some(self.status_removed.clone()),
+                ..announcement
+            });
         }
         ReadStart::Announced(PendingRead { index, notified })
     }
@@ -449,8 +456,9 @@ impl Steering {
         }
         let roster_store = self.roster_store.clone();
         let lasts = self.note_ttl();
-        let renew =
-            |rebalancer: &Rebalancer| rebalancer.renew(roster_store.clone(), self.local.wants_share());
+        let renew = |rebalancer: &Rebalancer| {
+            rebalancer.renew(roster_store.clone(), self.local.wants_share_of_elections())
+        };
         let sharing = OptionFuture::from(self.rebalancer.as_deref().map(renew));
         let members = async move { tokio::join!(sharing, roster_store.register_set(lasts)).0 };
         members.map(|members| ReadAfterQuorum { pending, members }).boxed()
@@ -507,8 +515,8 @@ impl Steering {
 
     /// The write that removes the candidate's status from the voters, or replaces it with the result of its
     /// revision's trial.
-    pub(crate) fn tombstone(&mut self) -> Option<Announcement> {
-        self.unlisted.cancel();
+    pub(crate) fn departure_announcement(&mut self) -> Option<Announcement> {
+        self.status_removed.cancel();
         // Keep a trial's result readable for a moment, because the other candidates may not have read it yet.
         let has_update = self.work.as_deref_mut().is_some_and(WorkSteering::take_update)
             || self.local.candidate.revision.as_ref().is_some_and(RevisionNote::has_own_report);

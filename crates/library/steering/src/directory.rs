@@ -124,7 +124,7 @@ struct DirectoryState {
     /// The worker of all elections fails its health check. Changed only while `entries` is locked.
     is_unhealthy: AtomicBool,
     /// The set has no election names. Otherwise `entries` is empty only until the elections have joined.
-    has_no_names: AtomicBool,
+    has_no_election_names: AtomicBool,
     /// The candidates of the election or set, as the voters listed them last.
     roster: watch::Sender<Roster>,
     /// Set if the process runs a command.
@@ -147,7 +147,7 @@ impl Directory {
                 entries,
                 cooldowns: Cooldowns::default(),
                 is_unhealthy: AtomicBool::new(false),
-                has_no_names: AtomicBool::new(false),
+                has_no_election_names: AtomicBool::new(false),
                 roster: watch::Sender::default(),
                 work_policy: OnceLock::new(),
                 revision: watch::Sender::default(),
@@ -231,12 +231,12 @@ impl Directory {
 
     /// Whether the process takes part in a set whose list of names is empty.
     #[must_use]
-    pub fn has_no_names(&self) -> bool {
-        self.shared.has_no_names.load(Ordering::Relaxed)
+    pub fn has_no_election_names(&self) -> bool {
+        self.shared.has_no_election_names.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn set_has_no_names(&self, has_no_names: bool) {
-        self.shared.has_no_names.store(has_no_names, Ordering::Relaxed);
+    pub(crate) fn set_has_no_election_names(&self, has_no_election_names: bool) {
+        self.shared.has_no_election_names.store(has_no_election_names, Ordering::Relaxed);
     }
 
     /// The candidates that have announced themselves and have not expired at `now`, this one included.
@@ -348,7 +348,7 @@ impl Directory {
 
     /// Whether this candidate wants no share of the set at `now`: it has resigned all elections, is stuck in one, or its worker is not healthy.
     #[must_use]
-    pub fn declines_share(&self, now: Moment) -> bool {
+    pub fn declines_share_of_elections(&self, now: Moment) -> bool {
         self.has_resigned_all(now)
             || self.shared.is_unhealthy.load(Ordering::Relaxed)
             || WorkHandle::was_any_work_stuck()

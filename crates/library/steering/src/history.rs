@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn leaderless_gap_is_reconciled_with_timestamps() {
+    fn leaderless_time_is_corrected_from_leadership_start_and_end_times() {
         let at = |second| format!("2026-01-01T00:00:{second:02}.000Z");
         let led = |election: &str, from, to, gap| {
             tenure! {
@@ -202,13 +202,13 @@ mod tests {
         let mut all =
             [led("a", 0, 10, 7.0), led("b", 1, 2, 8.0), led("a", 14, 20, 10_200.0), led("a", 20, 30, 0.4)];
         all.iter_mut().zip(1..).for_each(|(tenure, term)| tenure.term = term);
-        assert_eq!(crate::gap_before(&all, "a", 3), Some(4000.0), "as a switchover reports it");
+        assert_eq!(crate::leaderless_time_before(&all, "a", 3), Some(4000.0), "as a switchover reports it");
         reconcile_gaps(&mut all);
         assert_eq!(all.map(|tenure| tenure.nobody_led_ms), [7.0, 8.0, 4000.0, 0.4].map(Some));
     }
 
     #[test]
-    fn tenure_end_comes_from_any_voter_or_successor() {
+    fn merged_history_takes_leadership_end_from_any_voter_or_next_leader() {
         let next = tenure! { nobody_led_ms: Some(1500.0), ..tenure("a", 30, None) };
         let ended = tenure("a", 10, Some("2026-01-02T03:04:11.000Z"));
         let responses = [

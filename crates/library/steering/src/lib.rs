@@ -39,7 +39,7 @@ pub use self::history::query::{
 };
 pub use self::node::{ElectionSet, JoinedElection, Node};
 pub use self::notes::store::NoteStore;
-pub use self::operator_requests::store::{Replaced, RequestStore, StoredPause};
+pub use self::operator_requests::store::{ReplaceOutcome, RequestStore, StoredPause};
 pub use self::operator_requests::{MAX_PAUSES, OperatorRequests, PauseRequest, Switchover, SwitchoverCause};
 pub use self::pause::PauseRules;
 pub use self::placement::rule::HandoverReason;
@@ -53,7 +53,8 @@ pub use self::switchover::queue::{SwitchoverQueue, switchover_channel};
 pub use self::switchover::refusal::SwitchoverError;
 pub use self::switchover::work_wait::{AwaitedWork, WorkOutcome, unready_leader};
 pub use self::switchover::{
-    Succession, SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, begin as begin_switchover, gap_before,
+    Succession, SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, begin as begin_switchover,
+    leaderless_time_before,
 };
 
 #[cfg(test)]

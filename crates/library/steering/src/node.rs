@@ -131,17 +131,17 @@ impl Node {
     }
 
     /// Takes part in the election for a lock. Locks ignore pauses: they are held for a moment, and a pause is not a reason
-    /// to interrupt what they protect. A lock that `takes_turns` respects the queue of its waiters.
+    /// to interrupt what they protect. A lock that `uses_lock_queue` respects the queue of its waiters.
     #[must_use]
     pub fn lock(
         &self,
         settings: ElectionSettings,
         lock_log: LockLog,
-        takes_turns: bool,
+        uses_lock_queue: bool,
         permit: Permit,
     ) -> JoinedElection {
         let mut joined =
-            JoinedElection::new(self, ElectionTask::new(settings, PauseRules::COPY_ONLY), takes_turns);
+            JoinedElection::new(self, ElectionTask::new(settings, PauseRules::COPY_ONLY), uses_lock_queue);
         joined.task.start_as_lock(lock_log, permit);
         joined
     }

@@ -182,7 +182,7 @@ impl OperatorRequests {
     /// evicted are included only while it has room, or they would be rewritten after every read.
     pub(crate) fn missing_notes(&self, now: Moment, notes: &[Note]) -> Vec<Note> {
         let stored: BTreeMap<&String, &String> = notes.iter().map(|note| (&note.name, &note.text)).collect();
-        let all_fit = self.shared_in_force(now) <= MAX_NOTES;
+        let all_fit = self.active_shared_request_count(now) <= MAX_NOTES;
         let mut missing_notes = Vec::new();
         let mut optional = Vec::new();
         for (name, known) in self.0.iter().filter(|(_, known)| now.is_before(known.ends)) {
@@ -214,7 +214,7 @@ impl OperatorRequests {
         (belongs_there && now.is_before(known.ends)).then(|| known.note(name, now))
     }
 
-    fn shared_in_force(&self, now: Moment) -> usize {
+    fn active_shared_request_count(&self, now: Moment) -> usize {
         self.0.values().filter(|known| known.storage == Storage::Shared && known.is_in_force(now)).count()
     }
 
@@ -236,7 +236,7 @@ impl OperatorRequests {
     }
 
     /// Whether `note` withdraws a request, but a voter has `stored` a newer request that is still in force.
-    pub(crate) fn is_overruled(note: &Note, stored: &[Note]) -> bool {
+    pub(crate) fn is_withdrawal_superseded(note: &Note, stored: &[Note]) -> bool {
         let has_request = |notes: &[Note]| {
             let mut requests = Self::default();
             requests.learn(Moment::default(), notes);
@@ -257,12 +257,12 @@ impl OperatorRequests {
     /// Whether the voters can keep a pause of this election. A pause that replaces another needs no room.
     #[must_use]
     pub fn has_room_for_pause(&self, election: &str, now: Moment) -> bool {
-        self.shared_in_force(now) < MAX_PAUSES || self.election_pause(election, now).is_some()
+        self.active_shared_request_count(now) < MAX_PAUSES || self.election_pause(election, now).is_some()
     }
 
     /// Whether the voters can keep another switchover without losing a pause.
     pub(crate) fn has_room_for_switchover(&self, now: Moment) -> bool {
-        self.shared_in_force(now) < MAX_REQUESTS
+        self.active_shared_request_count(now) < MAX_REQUESTS
     }
 
     /// The pause of this election, and when it ends.

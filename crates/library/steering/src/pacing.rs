@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn regular_reads_are_aligned_and_never_late() {
+    fn periodic_reads_are_grouped_in_time_and_never_exceed_interval() {
         let interval = Duration::from_secs(10);
         let begun = (0..10_000).map(Duration::from_millis);
         let next = |last| NextRead::Regular(interval).instant(last, 10_000);

@@ -21,7 +21,7 @@ use self::decision::Decision;
 pub(crate) use self::decision::{DecisionInputs, PendingActions};
 pub(crate) use self::entry::SteeringEntry;
 use self::rule::Contenders;
-use self::unlisted_preferred::UnlistedPreferred;
+use self::unlisted_preferred::UnlistedPreferredCandidates;
 use crate::operator_requests::known::{KnownRequests, Topics};
 use crate::roster::Roster;
 
@@ -44,11 +44,11 @@ pub(crate) struct SteeringEntries {
     /// candidate whose heartbeat has grown since then is alive.
     roster_at_failback: Option<Roster>,
     /// When the list of candidates last had a higher-priority candidate that could lead.
-    preferred_seen: Option<Moment>,
-    /// The value of `preferred_seen` at the last change of the election names. The higher-priority candidate is
+    preferred_candidate_seen_at: Option<Moment>,
+    /// The value of `preferred_candidate_seen_at` at the last change of the election names. The higher-priority candidate is
     /// missing from the new list of candidates until it has loaded the same names.
     reserved_since: Option<Moment>,
-    unlisted_preferred: UnlistedPreferred,
+    unlisted_preferred: UnlistedPreferredCandidates,
 }
 
 impl SteeringEntries {
@@ -87,19 +87,19 @@ impl SteeringEntries {
     /// listed recently. Such a candidate may have left the list for names that this process never loaded.
     pub(crate) fn reserve_new_names(&mut self, has_preferred: bool, now: Moment) {
         if has_preferred {
-            self.preferred_seen = Some(now);
+            self.preferred_candidate_seen_at = Some(now);
         }
-        self.reserved_since = self.preferred_seen;
+        self.reserved_since = self.preferred_candidate_seen_at;
     }
 
     /// Reserves elections for a higher-priority process that is configured with other election names, and is
     /// therefore missing from the list of candidates. If this candidate wins a reserved election, it hands over
     /// once that process is listed again.
-    fn reserve_for_unlisted(&mut self, inputs: &DecisionInputs<'_>) {
+    fn reserve_for_unlisted_candidate(&mut self, inputs: &DecisionInputs<'_>) {
         let DecisionInputs { now, me, roster, .. } = *inputs;
         let Some(ttl) = self.iter().next().map(|entry| entry.handle.candidate_info().ttl) else { return };
         if roster.is_full() {
-            self.unlisted_preferred = UnlistedPreferred::default();
+            self.unlisted_preferred = UnlistedPreferredCandidates::default();
             return;
         }
         let leaders = self.all.values().filter_map(|entry| entry.handle.last_renewal_by_member(now));
@@ -130,21 +130,24 @@ impl SteeringEntries {
 
     /// Tells each election when to ask for the lease, and whether to hand over.
     pub(crate) fn decide(&mut self, inputs: &DecisionInputs<'_>, log: &mut ChangeLog) -> PendingActions {
-        let DecisionInputs { now, me, requests, roster, knows_pauses, .. } = *inputs;
+        let DecisionInputs { now, me, requests, roster, assumes_all_pauses_known, .. } = *inputs;
         let global_pause = requests.global_pause(now);
         let contenders = Contenders::new(me, roster.present(now));
         if contenders.has_preferred() {
-            self.preferred_seen = Some(now);
+            self.preferred_candidate_seen_at = Some(now);
         }
         if inputs.is_election_set {
-            self.reserve_for_unlisted(inputs);
+            self.reserve_for_unlisted_candidate(inputs);
         }
         let has_preferred = contenders.has_preferred() || self.unlisted_preferred.is_suspected();
-        let may_change = !knows_pauses || global_pause.is_some() || has_preferred || inputs.keeps_trial;
+        let decision_may_change = !assumes_all_pauses_known
+            || global_pause.is_some()
+            || has_preferred
+            || inputs.keeps_trial_leadership;
         let handovers_under_way = self.iter().filter(|entry| entry.is_handing_over(now)).count();
         let has_overloaded_peer = !me.is_overloaded
             && me.unable.is_none()
-            && !inputs.yields_to_proven
+            && !inputs.yields_to_proven_revision
             && roster
                 .present(now)
                 .any(|peer| peer.is_overloaded && peer.id != me.id && peer.priority == me.priority);
@@ -156,12 +159,12 @@ impl SteeringEntries {
             roster_at_failback: &mut self.roster_at_failback,
             has_overloaded_peer,
             handovers_under_way,
-            pending_actions: PendingActions { may_change, ..PendingActions::default() },
+            pending_actions: PendingActions { decision_may_change, ..PendingActions::default() },
             log,
         };
         for (EntryId { election, .. }, entry) in &mut self.all {
             if requests.concerns(election) {
-                decision.pending_actions.may_change = true;
+                decision.pending_actions.decision_may_change = true;
                 // The pause of a name applies to all its slots.
                 let pause = requests.all().pause(quorate_redis::without_slot(election), now);
                 let switchover = requests.all().switchover(election, now);
@@ -172,7 +175,7 @@ impl SteeringEntries {
         }
         let Decision { responsive, mut pending_actions, .. } = decision;
         self.roster_at_failback.take_if(|_| responsive.is_none());
-        pending_actions.awaits_others |= self.roster_at_failback.is_some();
+        pending_actions.awaits_successor_status |= self.roster_at_failback.is_some();
         pending_actions
     }
 

@@ -42,7 +42,7 @@ pub struct Facts<'a> {
     /// Why the candidate is inert in an election that it does not lead.
     pub inert_reason: Option<InertReason>,
     /// The candidate has a set whose list of election names is empty.
-    pub has_no_names: bool,
+    pub has_no_election_names: bool,
     /// The readiness check is about more than one election.
     pub has_several_elections: bool,
     /// The health check of the candidate's worker fails.
@@ -113,8 +113,11 @@ pub fn decide<'a>(role: Role, facts: &Facts<'a>) -> Reason<'a> {
         Role::Standby => needs(facts.is_able && facts.lease == Lease::None).or(inert),
         Role::Candidate => {
             // An empty list of election names must not stop a rollout.
-            let unable =
-                if facts.has_no_names { None } else { facts.command_obstacle().or(needs(facts.is_able)) };
+            let unable = if facts.has_no_election_names {
+                None
+            } else {
+                facts.command_obstacle().or(needs(facts.is_able))
+            };
             let work = if facts.startup.is_awaited() { work } else { None };
             work.or(facts.unproven_revision()).or(unable).or(inert)
         }
@@ -126,7 +129,7 @@ impl<'a> Facts<'a> {
     fn unproven_revision(&self) -> Option<Reason<'a>> {
         let revision = self.startup.revision?;
         let has_passed = matches!(revision.standing, RevisionStanding::Proven | RevisionStanding::Untried);
-        (!has_passed && !self.has_no_names).then_some(Reason::UnprovenRevision(revision))
+        (!has_passed && !self.has_no_election_names).then_some(Reason::UnprovenRevision(revision))
     }
 
     fn command_obstacle(&self) -> Option<Reason<'a>> {

@@ -90,7 +90,7 @@ pub(crate) struct OtherElection<'a> {
 
 /// What a candidate knows at one instant, after it has read the other candidates' statuses and the operator requests.
 #[derive(Clone, Copy)]
-pub(crate) struct Facts<'a> {
+pub(crate) struct RolloutInputs<'a> {
     pub(crate) now: Moment,
     pub(crate) me: &'a CandidateStatus,
     /// The other candidates, the most recently updated first.
@@ -151,16 +151,16 @@ impl Rollout {
     }
 
     /// Whether this candidate yields to candidates of a proven revision, and takes no share of a set.
-    pub(crate) fn yields_to_proven(&self) -> bool {
-        self.trials.as_ref().is_some_and(Trials::yields_to_proven)
+    pub(crate) fn yields_to_proven_revision(&self) -> bool {
+        self.trials.as_ref().is_some_and(Trials::yields_to_proven_revision)
     }
 
     /// Whether a leadership that began as a trial still has to stay with this candidate.
-    pub(crate) fn keeps_trial(&self, now: Moment) -> bool {
-        self.trials.as_ref().is_some_and(|trials| trials.keeps_trial(now))
+    pub(crate) fn keeps_trial_leadership(&self, now: Moment) -> bool {
+        self.trials.as_ref().is_some_and(|trials| trials.keeps_trial_leadership(now))
     }
 
-    /// Whether the next step needs [`Facts::other_elections`].
+    /// Whether the next step needs [`RolloutInputs::other_elections`].
     pub(crate) fn watches_leaders(&self) -> bool {
         self.trials.as_ref().is_some_and(Trials::watches_leaders)
     }
@@ -175,7 +175,7 @@ impl Rollout {
     }
 
     /// Returns the switchover to request, if any. A trial counts from now, so publish [`Self::note`] first.
-    pub(crate) fn step(&mut self, facts: &Facts<'_>) -> Option<PlannedSwitchover> {
+    pub(crate) fn step(&mut self, facts: &RolloutInputs<'_>) -> Option<PlannedSwitchover> {
         let trial = self.trials.as_mut().and_then(|trials| trials.step(facts));
         trial.or_else(|| self.hand_over_unready_work(facts))
     }
@@ -186,7 +186,7 @@ impl Rollout {
     }
 
     /// Hands over work that has not been ready for too long, if a proven candidate can take it.
-    fn hand_over_unready_work(&mut self, facts: &Facts<'_>) -> Option<PlannedSwitchover> {
+    fn hand_over_unready_work(&mut self, facts: &RolloutInputs<'_>) -> Option<PlannedSwitchover> {
         let trial_timeout = self.trial_timeout();
         let WorkPolicy { has_readiness, has_health_check, has_slots, .. } = self.policy;
         let unready_timeout = self.policy.unready_timeout.unwrap_or(Duration::MAX);

@@ -16,7 +16,7 @@ use quorate_runtime::{Leader, WorkState, printable};
 use serde::{Deserialize, Serialize};
 
 use self::cluster_mark::ClusterFingerprint;
-use self::work::{Listing, WorkNote};
+use self::work::{PublishedWorkState, WorkNote};
 use crate::churn::pods::PodNote;
 use crate::notes::shorten_to_fit;
 use crate::revision::{RevisionNote, RevisionStatus};
@@ -114,13 +114,15 @@ impl CandidateStatus {
             None => leader.identity.as_ref() == Some(&one.identity),
         };
         let is_silent = |one: &&Self| {
-            one.work.as_ref().is_none_or(|work| work.listing(election, leader.term) == Listing::Missing)
+            one.work
+                .as_ref()
+                .is_none_or(|work| work.listing(election, leader.term) == PublishedWorkState::Missing)
         };
         candidates.filter(is_match).min_by_key(is_silent)
     }
 
     /// Whether the candidate could lead now, or as soon as its current handover has ended.
-    pub(crate) fn is_able_soon(&self) -> bool {
+    pub(crate) fn can_lead_now_or_after_handover(&self) -> bool {
         self.unable
             .as_deref()
             .is_none_or(|why| self.is_handing_over || self.notes_version == 0 && why == HANDING_OVER)

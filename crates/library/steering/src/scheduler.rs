@@ -315,7 +315,8 @@ impl Scheduler {
     fn learn<T>(&mut self, read: &NotesRead, readers: &[(CandidacyId, T)]) {
         self.pause_check.learn(&read.requests);
         // A list of candidates is known to be as recent as the operator requests only if both came in one response.
-        let readers = if read.is_split { Vec::new() } else { readers.iter().map(|(id, _)| *id).collect() };
+        let readers =
+            if read.was_request_split { Vec::new() } else { readers.iter().map(|(id, _)| *id).collect() };
         self.candidacies.learn(read.requests.lists().iter().map(Vec::as_slice), &readers);
     }
 
@@ -355,8 +356,10 @@ impl Scheduler {
     fn write_tombstones(&mut self, mut ended: Vec<Steering>) {
         let requests = &self.candidacies.requests;
         let saving: Vec<_> = ended.iter_mut().filter_map(|steering| steering.prepare_end(requests)).collect();
-        let mut unlisting =
-            ReadInFlight::start(&self.note_store, ended.iter_mut().filter_map(Steering::tombstone).collect());
+        let mut unlisting = ReadInFlight::start(
+            &self.note_store,
+            ended.iter_mut().filter_map(Steering::departure_announcement).collect(),
+        );
         let leaving: Vec<_> = ended.iter().map(Steering::leave_set).collect();
         let window = Arc::clone(&self.tombstone_permits);
         let removing = async move {

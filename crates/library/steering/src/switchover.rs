@@ -103,7 +103,7 @@ impl Succession<'_> {
     pub fn outcome(&self, plan: &SwitchoverPlan) -> SwitchoverOutcome {
         let SwitchoverPlan { from, to } = plan;
         let name = |leader: &Leader| leader.identity.clone().unwrap_or_else(|| "unknown".to_owned());
-        let nobody_led_ms = gap_before(self.history, self.election, self.next.term);
+        let nobody_led_ms = leaderless_time_before(self.history, self.election, self.next.term);
         let gap = nobody_led_ms.map_or_else(String::new, |ms| format!("; nobody led for {}", format_gap(ms)));
         let leads = |leader: &Leader| format!("{} leads term {}", name(leader), leader.term);
         let took_over = format!("{}, after {} with term {}{gap}", leads(self.next), name(from), from.term);
@@ -119,7 +119,7 @@ impl Succession<'_> {
         let (is_done, message) = if present.is_some_and(is_switchover_target)
             && self.work != WorkOutcome::Ended
         {
-            (self.work == WorkOutcome::Ready, self.work.qualify(&took_over))
+            (self.work == WorkOutcome::Ready, self.work.append_work_problem(&took_over))
         } else if is_switchover_target(self.next) || brief.is_some() {
             let why = brief.and_then(|one| one.ended.as_deref());
             let why = why.map_or_else(String::new, |why| format!(" ({why})"));
@@ -213,7 +213,7 @@ pub(crate) async fn publish(
 
 /// How long nobody had led before this term, as `quorate history` shows it. `history` may be in any order.
 #[must_use]
-pub fn gap_before(history: &[Tenure], election: &str, term: Term) -> Option<f64> {
+pub fn leaderless_time_before(history: &[Tenure], election: &str, term: Term) -> Option<f64> {
     let mut own: Vec<Tenure> = history.iter().filter(|one| one.election == election).cloned().collect();
     own.sort_by_key(|one| one.term);
     crate::history::reconcile_gaps(&mut own);

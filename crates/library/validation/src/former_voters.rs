@@ -2,7 +2,7 @@
 
 use quorate_redis::{InvalidText, Listed, VoterSettings};
 
-use crate::voters::{check_voter_count, with_same_server};
+use crate::voters::{check_voter_count, find_voter_on_same_server};
 
 /// The voters of both lists, each once: `voters` in their order, then those that are only in `former`. A voter that is in
 /// both has its settings from `voters`, which must be a valid list by itself. An empty `former` changes nothing.
@@ -41,7 +41,7 @@ pub fn with_former_voters(
                 return refuse(rule, "a name in both lists is one server, so give a new server a new name");
             }
             same.listed = Listed::Both;
-        } else if let Some(duplicate) = with_same_server(&old, &voters) {
+        } else if let Some(duplicate) = find_voter_on_same_server(&old, &voters) {
             let rule = format!(
                 "must not name a server twice, and {name} and {} are both {server}, which would vote twice",
                 duplicate.name

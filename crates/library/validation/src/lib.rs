@@ -32,7 +32,7 @@ pub const LOCK_LIMIT: RangeInclusive<usize> = 1..=quorate_redis::MAX_SLOTS;
 /// Whether the policy asks for a halt that cannot happen, because `trustServers: all` treats voters that lost
 /// their data as new voters.
 #[must_use]
-pub fn would_never_halt(on_epoch_reset: ResetPolicy, trust: TrustServers) -> bool {
+pub fn is_halt_policy_ineffective(on_epoch_reset: ResetPolicy, trust: TrustServers) -> bool {
     on_epoch_reset == ResetPolicy::Halt && trust == TrustServers::All
 }
 

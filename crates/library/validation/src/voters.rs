@@ -50,11 +50,11 @@ pub fn duplicates<'a>(
     earlier: &'a [VoterSettings],
 ) -> impl Iterator<Item = Duplicate<'a>> + use<'a> {
     let name = earlier.iter().any(|other| other.name == voter.name).then_some(Duplicate::Name);
-    name.into_iter().chain(with_same_server(voter, earlier).map(Duplicate::Server))
+    name.into_iter().chain(find_voter_on_same_server(voter, earlier).map(Duplicate::Server))
 }
 
 /// The first of `others` that is the same server as `voter`.
-pub(crate) fn with_same_server<'a>(
+pub(crate) fn find_voter_on_same_server<'a>(
     voter: &VoterSettings,
     others: &'a [VoterSettings],
 ) -> Option<&'a VoterSettings> {

@@ -47,7 +47,7 @@ pub struct Claim {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StopDecision {
     /// The work may continue.
-    Leads,
+    MayContinue,
     /// The work must stop because the soft deadline has passed. The caller has to notify the election.
     RanOut,
     /// The work must stop because the election gives up the leadership, or is about to.
@@ -99,7 +99,7 @@ impl Claim {
         if self.sealed {
             StopDecision::GivenUp
         } else if self.is_before_soft_deadline(now) {
-            StopDecision::Leads
+            StopDecision::MayContinue
         } else {
             StopDecision::RanOut
         }

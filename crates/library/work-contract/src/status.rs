@@ -70,7 +70,7 @@ struct Command {
     job: Option<(Term, JobEnd)>,
     /// The cause of the last cooldown that nobody has requested.
     own_cooldown: Option<CooldownCause>,
-    requested_until: Option<Moment>,
+    requested_cooldown_until: Option<Moment>,
     results: WorkResults,
 }
 
@@ -137,7 +137,7 @@ impl WorkStatus {
             }
             (WorkEvent::JobEnded(term, end), Some(command)) => command.job = Some((term, end)),
             (WorkEvent::Cooldown(cause), Some(command)) => command.cool_down(cause, now),
-            (WorkEvent::RequestCancelled, Some(command)) => command.requested_until = None,
+            (WorkEvent::RequestCancelled, Some(command)) => command.requested_cooldown_until = None,
             (WorkEvent::ResultsCounted, Some(command)) => command.results = WorkResults::default(),
         }
         false
@@ -164,7 +164,7 @@ impl WorkStatus {
 
     /// Whether work could begin: it is not stuck, preparing or unhealthy.
     #[must_use]
-    pub fn can_begin(&self) -> bool {
+    pub fn can_start_work(&self) -> bool {
         !(self.is_stuck || self.is_preparing || self.is_worker_unhealthy)
     }
 
@@ -201,7 +201,7 @@ impl WorkStatus {
             };
             return Some((state, Duration::ZERO));
         };
-        let (state, since) = match self.in_term(claim.term) {
+        let (state, since) = match self.work_in_term(claim.term) {
             None => (WorkState::Starting, claim.since),
             Some(work) if work.run.exit_code == Some(0) => return None,
             Some(work) => (work.state, work.since),
@@ -223,13 +223,13 @@ impl WorkStatus {
     /// When the work of this term was first ready.
     #[must_use]
     pub fn ready_at(&self, term: Term) -> Option<Moment> {
-        self.in_term(term)?.ready_at
+        self.work_in_term(term)?.ready_at
     }
 
     /// How the command of this term has ended, unless a later term has begun.
     #[must_use]
     pub fn run_result(&self, term: Term) -> RunResult {
-        self.in_term(term).map(|work| work.run).unwrap_or_default()
+        self.work_in_term(term).map(|work| work.run).unwrap_or_default()
     }
 
     /// How the job of this term has ended.
@@ -242,7 +242,7 @@ impl WorkStatus {
     #[must_use]
     pub fn cooldown_cause(&self) -> Option<CooldownCause> {
         let command = self.command?;
-        command.requested_until.map(CooldownCause::Request).or(command.own_cooldown)
+        command.requested_cooldown_until.map(CooldownCause::Request).or(command.own_cooldown)
     }
 
     /// How work has ended since [`WorkEvent::ResultsCounted`].
@@ -251,7 +251,7 @@ impl WorkStatus {
         self.command.map(|command| command.results).unwrap_or_default()
     }
 
-    fn in_term(&self, term: Term) -> Option<TermWork> {
+    fn work_in_term(&self, term: Term) -> Option<TermWork> {
         self.command?.latest.filter(|work| work.term == term)
     }
 }
@@ -306,9 +306,9 @@ impl Command {
 
     fn cool_down(&mut self, cause: CooldownCause, now: Moment) {
         if let CooldownCause::Request(until) = cause {
-            self.requested_until = Some(until);
+            self.requested_cooldown_until = Some(until);
         } else {
-            self.requested_until.take_if(|until| !now.is_before(*until));
+            self.requested_cooldown_until.take_if(|until| !now.is_before(*until));
             self.own_cooldown = Some(cause);
         }
     }
@@ -377,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn completion_requires_readiness_and_is_counted_once() {
+    fn work_counts_as_completed_once_and_only_after_being_ready() {
         let early = after(&[State(6, Ready), State(7, Starting), Result(7, COMPLETED)]).results();
         assert_eq!((early.has_completed, early.cause), (false, Some(FailureCause::Exit { code: 0 })));
         assert!(after(&[State(7, Ready), Result(7, COMPLETED)]).results().has_completed);
@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn active_resign_request_remains_cooldown_cause() {
+    fn work_failure_does_not_replace_unexpired_resign_request_as_cooldown_cause() {
         let cause = |until| {
             after(&[CooldownCause::Request(at(until)), CooldownCause::WorkFailed].map(Cooldown))
                 .cooldown_cause()

@@ -144,7 +144,7 @@ async fn report_waits(
 ) -> Result<(), ChangeError> {
     if client.stage() == ListStage::Former {
         let holders = HolderTracker::new(config).waits(client).await;
-        for wait in text::obstacles(client).iter().chain(&holders) {
+        for wait in text::obstacle_waits(client).iter().chain(&holders) {
             progress.notify(ChangeEvent::WouldWait(wait))?;
         }
     }
@@ -163,7 +163,7 @@ fn report_plan(client: &ChangeClient, progress: &mut Progress<'_>) -> Result<(),
 async fn wait_for_voters(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Result<(), ChangeError> {
     loop {
         client.poll().await?;
-        let silent = text::silent_voters(client);
+        let silent = text::silent_voter_waits(client);
         if silent.is_empty() {
             return Ok(());
         }
@@ -179,9 +179,9 @@ async fn wait_until_ready(
 ) -> Result<(), ChangeError> {
     let mut holders = HolderTracker::new(config);
     while client.stage() == ListStage::Former {
-        let waits = [text::obstacles(client), holders.waits(client).await].concat();
+        let waits = [text::obstacle_waits(client), holders.waits(client).await].concat();
         // Poll again first: data read before the confirmation prompt may be stale.
-        if waits.is_empty() && holders.were_voters_ready_twice() {
+        if waits.is_empty() && holders.were_voters_ready_in_two_polls() {
             let joined = client.names(client.list().present().without(client.list().former()));
             return progress.notify(ChangeEvent::Ready { joined: &joined, holders: holders.count() });
         }
@@ -202,12 +202,12 @@ async fn apply_change(client: &mut ChangeClient, progress: &mut Progress<'_>) ->
             ChangeStep::Done => return Ok(()),
             ChangeStep::Looking => return Err(ChangeError::ChangedBack),
             ChangeStep::Waiting { wait, .. } if before == ChangeStep::Raising => {
-                progress.notify(ChangeEvent::BothListsDecide)?;
+                progress.notify(ChangeEvent::JointQuorumStarted)?;
                 progress.explain_assumed_ttl(client)?;
                 progress.wait_for_leases(wait).await?;
                 client.replicate_notes().await;
             }
-            step if step == before => progress.wait_for(&text::obstacles(client), client).await?,
+            step if step == before => progress.wait_for(&text::obstacle_waits(client), client).await?,
             _ => {}
         }
     }

@@ -61,7 +61,7 @@ fn format_failures(failures: &[VoterFailure]) -> String {
     failures.iter().map(|failure| failure.to_string() + "\n").collect()
 }
 
-fn failures(errors: Vec<(String, VoterError)>) -> Vec<VoterFailure> {
+fn to_voter_failures(errors: Vec<(String, VoterError)>) -> Vec<VoterFailure> {
     errors.into_iter().map(|(voter, error)| VoterFailure { voter, error }).collect()
 }
 
@@ -130,7 +130,7 @@ impl AdminClient {
 
     /// Finds out why fewer than a quorum of voters can be read.
     pub(crate) async fn explain_no_quorum(&self) -> QuorumError {
-        QuorumError::Unreadable(failures(unreadable_voters(&self.note_store).await))
+        QuorumError::Unreadable(to_voter_failures(unreadable_voters(&self.note_store).await))
     }
 
     /// Checks that a write has reached a quorum despite the `failed` voters, and returns their failures. Candidates
@@ -140,9 +140,9 @@ impl AdminClient {
         failed: Vec<(String, VoterError)>,
     ) -> Result<Vec<VoterFailure>, QuorumError> {
         if self.note_store.is_written(&failed) {
-            Ok(failures(failed))
+            Ok(to_voter_failures(failed))
         } else {
-            Err(QuorumError::PartlyWritten(failures(failed)))
+            Err(QuorumError::PartlyWritten(to_voter_failures(failed)))
         }
     }
 }

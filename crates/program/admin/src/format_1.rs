@@ -55,7 +55,7 @@ pub(crate) fn check_records(voter: &ExaminedVoter, electorate: &str, findings: &
         survey.owners.iter().filter(|(owner, _)| owner.voters.is_empty() || owner.voters == electorate);
     let elections = ours.flat_map(|(_, elections)| elections).map(String::as_str);
     let (led, others): (Vec<&str>, Vec<&str>) =
-        elections.partition(|election| survey.is_held_by_format_1(election));
+        elections.partition(|election| survey.holder_supports_only_format_1(election));
     if !led.is_empty() {
         findings.failure(
             Topic::Format,
@@ -83,8 +83,10 @@ pub(crate) fn check_other_lists(survey: &Survey, electorate: &str, why: &str, fi
         if owner.voters.is_empty() || owner.voters == electorate {
             continue;
         }
-        let (held, unused): (Vec<&str>, Vec<&str>) =
-            elections.iter().map(String::as_str).partition(|election| survey.is_held_in_format_1(election));
+        let (held, unused): (Vec<&str>, Vec<&str>) = elections
+            .iter()
+            .map(String::as_str)
+            .partition(|election| survey.has_holder_in_format_1_record(election));
         if !held.is_empty() {
             findings.failure(
                 Topic::Electorate,

@@ -13,7 +13,9 @@ use quorate_host::clock;
 use quorate_proto::whole_ms;
 use quorate_redis::{Audience, Note};
 use quorate_runtime::{Leader, Pause};
-use quorate_steering::{MAX_PAUSES, OperatorRequests, PauseRequest, Replaced, RequestStore, RosterStore};
+use quorate_steering::{
+    MAX_PAUSES, OperatorRequests, PauseRequest, ReplaceOutcome, RequestStore, RosterStore,
+};
 use serde::Serialize;
 
 use crate::client::{
@@ -263,7 +265,7 @@ async fn merge_and_store(
         if is_dry_run {
             return Ok((requested, note));
         }
-        let Replaced { before, failed } =
+        let ReplaceOutcome { before, failed } =
             RequestStore(&client.note_store).replace(&note, Audience::Prefix).await;
         let now = clock::now().at;
         for replaced in before.chunks(1) {

@@ -16,9 +16,9 @@ use std::io;
 use std::time::Duration;
 
 use quorate_config::Config;
-use quorate_redis::{Listeners, Removal, VoterLists};
+use quorate_redis::{ReleaseSubscribers, Removal, VoterLists};
 
-pub use self::error::{Leftover, ResetError, ResetRefusal};
+pub use self::error::{IncompleteReset, ResetError, ResetRefusal};
 pub use self::lists::StoredList;
 pub use self::plan::Plan;
 use self::survey::ResetClient;
@@ -30,7 +30,7 @@ use crate::voters::Response;
 pub struct Reset {
     client: ResetClient,
     surveys: Vec<SurveyResponse>,
-    listeners: Vec<Response<Listeners>>,
+    listeners: Vec<Response<ReleaseSubscribers>>,
     plan: Plan,
 }
 
@@ -62,10 +62,11 @@ impl Reset {
         let surveys = client.survey().await;
         let lists = VoterLists::from_settings(&config.voters);
         let plan = plan::validate(&lists, gone, config.timing.core.ttl, max_ttl, &surveys)?;
-        let listeners = if plan.removable.is_empty() { Vec::new() } else { client.listeners(&surveys).await };
+        let listeners =
+            if plan.voters_to_reset.is_empty() { Vec::new() } else { client.listeners(&surveys).await };
         // Every subscriber to release notifications is a candidate.
         for Response { name, result, .. } in &listeners {
-            if let Ok(Listeners { own: own @ 1.., .. }) = result {
+            if let Ok(ReleaseSubscribers { own: own @ 1.., .. }) = result {
                 return Err(ResetRefusal::CandidatesSubscribed {
                     voter: name.clone(),
                     is_single_candidate: *own == 1,
@@ -91,15 +92,15 @@ impl Reset {
     /// The subscribers to release notifications at each readable voter. None of them is known to be a
     /// candidate of this key prefix and database.
     #[must_use]
-    pub fn listeners(&self) -> &[Response<Listeners>] {
+    pub fn listeners(&self) -> &[Response<ReleaseSubscribers>] {
         &self.listeners
     }
 
     /// The configured voters that cannot be read, and so keep their data.
     #[must_use]
-    pub fn unread(&self) -> Option<Leftover> {
+    pub fn unread(&self) -> Option<IncompleteReset> {
         let voters: Vec<String> = self.plan.unread.iter().map(|failure| failure.voter.clone()).collect();
-        (!voters.is_empty()).then_some(Leftover::Unread(voters))
+        (!voters.is_empty()).then_some(IncompleteReset::Unread(voters))
     }
 
     /// Watches the data for [`Plan::wait`], and removes it. Returns the reasons why any data is left; none after a
@@ -111,12 +112,12 @@ impl Reset {
     pub async fn execute(
         self,
         mut progress: impl FnMut(ResetEvent<'_>) -> io::Result<()>,
-    ) -> Result<Vec<Leftover>, ResetError> {
+    ) -> Result<Vec<IncompleteReset>, ResetError> {
         let watched =
             watch::verify_data_unchanged(&self.client, &self.plan, &self.surveys, &mut progress).await;
         progress(ResetEvent::WatchEnded)?;
         watched?;
-        let outcomes = self.client.remove(&self.plan.removable, &self.surveys).await;
+        let outcomes = self.client.remove(&self.plan.voters_to_reset, &self.surveys).await;
         let mut removed = Vec::new();
         let mut changed = Vec::new();
         let mut failed = Vec::new();
@@ -130,10 +131,12 @@ impl Reset {
         if !removed.is_empty() {
             progress(ResetEvent::Removed(&removed))?;
         }
-        let mut leftovers = Vec::from_iter((!changed.is_empty()).then_some(Leftover::Changed(changed)));
-        leftovers.extend(failed.into_iter().map(Leftover::Failed));
+        let mut leftovers =
+            Vec::from_iter((!changed.is_empty()).then_some(IncompleteReset::Changed(changed)));
+        leftovers.extend(failed.into_iter().map(IncompleteReset::Failed));
         leftovers.extend(self.unread());
-        leftovers.extend(self.client.find_voter_with_new_data(&removed).await.map(Leftover::Recreated));
+        leftovers
+            .extend(self.client.find_voter_with_new_data(&removed).await.map(IncompleteReset::Recreated));
         Ok(leftovers)
     }
 }

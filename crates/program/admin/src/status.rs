@@ -26,9 +26,9 @@ pub use self::all::{ElectionSummary, Listing, SetSummary};
 pub use self::candidate::CandidateReport;
 pub use self::change::{ChangeRole, format_quorum, format_voter_change};
 pub use self::groups::{GroupReport, MemberReport};
-pub use self::poller::{ElectionPoller, LeaderShare, SetReport, StatusReport};
-pub use self::report::{LeaderReport, Margin, Report, SharedNode, State};
-pub use self::voter::{MemoryReport, VoterCondition, VoterReport};
+pub use self::poller::{ElectionPoller, ElectionsOfLeader, SetReport, StatusReport};
+pub use self::report::{FailureTolerance, LeaderReport, Report, SharedNode, State};
+pub use self::voter::{StoredDataReport, VoterCondition, VoterReport};
 use crate::client::AdminClient;
 use crate::known_name;
 
@@ -45,7 +45,7 @@ pub struct Status {
 impl Status {
     /// Polls the voters, and then their Sentinels and nodes.
     pub async fn read(poller: &ElectionPoller<'_>) -> Self {
-        Self { elections: poller.poll_with_failure().await, groups: poller.groups().await }
+        Self { elections: poller.poll_with_last_failure().await, groups: poller.groups().await }
     }
 
     /// The election that was probably meant, if the configured election has neither a holder, nor candidates,

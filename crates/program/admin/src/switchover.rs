@@ -9,8 +9,8 @@ use quorate_proto::Term;
 use quorate_runtime::{Leader, Tenure};
 use quorate_steering::{
     AwaitedWork, CandidateStatus, OperatorRequests, RequestStore, RosterStore, Succession, SwitchoverError,
-    SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, WorkOutcome, begin_switchover, gap_before,
-    read_history, unready_leader,
+    SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, WorkOutcome, begin_switchover,
+    leaderless_time_before, read_history, unready_leader,
 };
 use serde::Serialize;
 
@@ -123,7 +123,7 @@ pub async fn switch_over(
     let (outcome, leader) = if is_dry_run {
         (SwitchoverOutcome { is_done: true, message: plan.message(), nobody_led_ms: None }, None)
     } else {
-        outcome(&client, &plan, ready_timeout, &mut progress).await.ok_or_else(|| {
+        wait_for_outcome(&client, &plan, ready_timeout, &mut progress).await.ok_or_else(|| {
             let from = plan.from.identity.as_deref().unwrap_or("unknown").to_owned();
             SwitchoverFailure::NotTakenOver { from, to: to.to_owned() }
         })?
@@ -173,7 +173,7 @@ async fn refuse_slot_holder(
 }
 
 /// How the switchover has ended, and who leads now. `None` if nobody has taken over.
-async fn outcome(
+async fn wait_for_outcome(
     client: &AdminClient,
     plan: &SwitchoverPlan,
     ready_timeout: Duration,
@@ -222,7 +222,7 @@ async fn confirm_leader(
         leader: (work != WorkOutcome::Ended).then_some(leader),
         nobody_led_ms: None,
         is_done: work == WorkOutcome::Ready,
-        message: work.qualify(message),
+        message: work.append_work_problem(message),
     }
 }
 
@@ -309,7 +309,7 @@ async fn settled_history(client: &AdminClient, next: &Leader, work: WorkOutcome)
         let is_reported = if work == WorkOutcome::Ended {
             history.iter().any(has_reason)
         } else {
-            gap_before(&history, &client.election, next.term).is_some()
+            leaderless_time_before(&history, &client.election, next.term).is_some()
         };
         if is_reported || clock::now().at.observer_elapsed(begun) >= LEADERLESS_GAP_REPORT_TIMEOUT {
             return history;

@@ -9,7 +9,7 @@ use quorate_runtime::Leader;
 pub(crate) const DELETE_DATA_REMEDY: &str =
     "delete Quorate's data at this voter (docs/operate/redis.md#delete-quorates-data)";
 /// The remedy for a retired voter that still responds.
-pub(crate) const LOCK_OUT_REMEDY: &str = "take away Quorate's access to it, or turn it off if nothing else uses it \
+pub(crate) const REVOKE_ACCESS_REMEDY: &str = "take away Quorate's access to it, or turn it off if nothing else uses it \
                                    (docs/operate/redis.md#lock-out-old-candidates)";
 
 const MAX_LISTED_NAMES: usize = 5;

@@ -29,7 +29,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::http_thread::{HttpServer, Port, RunningHttpServer};
-use super::name_file::NameFile;
+use super::name_file::ElectionNamesFile;
 #[cfg(not(feature = "kubernetes"))]
 use super::no_cluster::KubernetesThread;
 use crate::Exit;
@@ -47,7 +47,7 @@ use crate::{planted, reduced_safety, telemetry};
 /// If logging was started before.
 pub fn init_logging(loaded: LoadedConfig) -> anyhow::Result<(Config, impl Drop)> {
     let (config, log_guard) = init_logging_without_safety_warnings(loaded)?;
-    reduced_safety::log_for_voters(&config, reduced_safety::warn);
+    reduced_safety::log_for_voters(&config, reduced_safety::log_risk_as_warning);
     Ok((config, log_guard))
 }
 
@@ -203,17 +203,25 @@ async fn run<'a>(
         KubernetesThread::start(config, &directory).context("cannot start the thread for Kubernetes")?;
     let context = CampaignContext { address, directory: directory.clone(), shutdown: shutdown.clone() };
     let CampaignExtension { gate_factory, companion, awaits_companion } = extend(context)?;
-    let Ok(file) = StatusFileHandle::start(config, &directory) else { return Ok(Exit::Configuration) };
+    let Ok(status_file) = StatusFileHandle::start(config, &directory) else { return Ok(Exit::Configuration) };
     let drain_timeout = config.timing.drain_timeout;
-    let running = JoinSet::new();
-    let mut agent =
-        ElectionRunner { runtime, shutdown, gate_factory, file, cluster, drain_timeout, running, http };
+    let election_tasks = JoinSet::new();
+    let mut agent = ElectionRunner {
+        runtime,
+        shutdown,
+        gate_factory,
+        status_file,
+        cluster,
+        drain_timeout,
+        election_tasks,
+        http,
+    };
     if let Some((joined, removed)) = single_election {
         agent.start(joined, removed)?;
     } else {
         tracing::info!(elections = names.len(), "taking part in several elections");
     }
-    let name_file = NameFile::new(set_config.and_then(|set| set.file.clone()), names);
+    let name_file = ElectionNamesFile::new(set_config.and_then(|set| set.file.clone()), names);
     agent.run(set, name_file, companion, awaits_companion).await
 }
 
@@ -222,10 +230,10 @@ struct ElectionRunner<'a> {
     runtime: Handle,
     shutdown: CancellationToken,
     gate_factory: GateFactory<'a>,
-    file: StatusFileHandle,
+    status_file: StatusFileHandle,
     cluster: Option<KubernetesThread>,
     drain_timeout: Duration,
-    running: JoinSet<Result<(), ElectionError>>,
+    election_tasks: JoinSet<Result<(), ElectionError>>,
     http: RunningHttpServer,
 }
 
@@ -246,12 +254,12 @@ impl ElectionRunner<'_> {
             runtime: self.runtime.clone(),
             metrics_sink: Arc::clone(&joined.metrics_sink),
         })?;
-        all.extend(self.file.gate(&handle.candidate_info().election));
+        all.extend(self.status_file.gate(&handle.candidate_info().election));
         all.extend(self.cluster.as_mut().and_then(KubernetesThread::take_gate));
         let gates = Gates { all, handle, drain_timeout: self.drain_timeout };
         // Spawn a separate task, because each wake-up of the future that the runtime blocks on costs a system
         // call.
-        self.running.spawn_on(async move { joined.run(gates, removed).await }, &self.runtime);
+        self.election_tasks.spawn_on(async move { joined.run(gates, removed).await }, &self.runtime);
         Ok(())
     }
 
@@ -260,7 +268,7 @@ impl ElectionRunner<'_> {
     async fn run(
         mut self,
         mut set: ElectionSet,
-        mut name_file: NameFile,
+        mut name_file: ElectionNamesFile,
         mut companion: CompanionTask,
         awaits_companion: bool,
     ) -> anyhow::Result<Exit> {
@@ -279,11 +287,11 @@ impl ElectionRunner<'_> {
                     tracing::error!("the thread for Kubernetes has ended: handing over");
                     failure = Some(anyhow::anyhow!("the thread for Kubernetes failed"));
                 }
-                () = self.file.wait_for_failure() => {
+                () = self.status_file.wait_for_failure() => {
                     tracing::error!("the thread of the status file has ended: handing over");
                     failure = Some(anyhow::anyhow!("the thread that writes the status file failed"));
                 }
-                Some(ended) = self.running.join_next() => failure = election_failure(ended),
+                Some(ended) = self.election_tasks.join_next() => failure = election_failure(ended),
                 names = name_file.changed() => set.set_names(names),
                 (joined, removed) = set.next() => {
                     failure = self.start(joined, removed).err();
@@ -293,16 +301,16 @@ impl ElectionRunner<'_> {
                 }
             }
         }
-        let Self { shutdown, gate_factory, file, cluster, mut running, http, .. } = self;
+        let Self { shutdown, gate_factory, status_file, cluster, mut election_tasks, http, .. } = self;
         shutdown.cancel();
         let set_shutdown = set.end();
-        let file_removed = file.close();
+        let file_removed = status_file.close();
         drop(gate_factory);
-        while !running.is_empty() {
+        while !election_tasks.is_empty() {
             tokio::select! {
                 biased;
                 ended = &mut companion, if exit.is_none() => exit = Some(ended?),
-                Some(ended) = running.join_next() => failure = failure.or(election_failure(ended)),
+                Some(ended) = election_tasks.join_next() => failure = failure.or(election_failure(ended)),
             }
         }
         if let Some(failure) = failure {

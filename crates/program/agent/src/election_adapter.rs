@@ -15,7 +15,7 @@ use quorate_runtime::{
     WorkEnd, WorkEvent, WorkHandle, WorkState,
 };
 use quorate_steering::{Directory, Node};
-use quorate_supervisor::gate::runner::{Acquire, CommandPlan, Obstacle, Report};
+use quorate_supervisor::gate::runner::{Acquire, CommandPlan, NotElectedReason, Report};
 use quorate_supervisor::gate::worker_health::WorkerElections;
 use quorate_supervisor::gate::{Election, Leadership, LeaseName};
 use tokio::runtime::Handle;
@@ -55,7 +55,7 @@ impl LocalElection {
     }
 
     /// Records that the election runs this command. To be called before the election begins.
-    pub(crate) fn expect_command(&self, plan: &CommandPlan) {
+    pub(crate) fn register_command(&self, plan: &CommandPlan) {
         self.handle.report(WorkEvent::CommandExpected);
         plan.initial_reports().for_each(|report| self.report(report));
     }
@@ -116,7 +116,7 @@ impl Election for LocalElection {
         &self,
         acquire: Acquire,
         hold_at_least: Duration,
-    ) -> LocalBoxFuture<'static, Obstacle> {
+    ) -> LocalBoxFuture<'static, NotElectedReason> {
         Box::pin(acquire::wait_for_acquire_failure(acquire, hold_at_least, vec![self.contender()]))
     }
 }
@@ -138,8 +138,8 @@ impl Leadership for LocalLeadership {
         self.handle.claim().as_deref().copied()
     }
 
-    fn seal_past_soft(&self, now: Now) -> StopDecision {
-        self.handle.seal_past_soft(now)
+    fn seal_past_soft_deadline(&self, now: Now) -> StopDecision {
+        self.handle.seal_past_soft_deadline(now)
     }
 
     fn deadline_changes(&self) -> watch::Receiver<()> {

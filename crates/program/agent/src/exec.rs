@@ -40,12 +40,15 @@ use crate::{CampaignContext, CampaignOptions, Exit, Supervision, campaign, proce
 pub fn run(loaded: LoadedConfig, settings: &ExecSettings, supervision: Supervision) -> anyhow::Result<Exit> {
     let is_election_set = loaded.config.election_set.is_some();
     if supervision.is_unguarded() {
-        let from_runtime = &container_stop_signals(settings, is_election_set);
-        return process_split::guard(&loaded.config, StopSignals { kinds: &stop_signals(), from_runtime });
+        let container_runtime_signals = &container_stop_signals(settings, is_election_set);
+        return process_split::run_guardian(
+            &loaded.config,
+            StopSignals { kinds: &stop_signals(), container_runtime_signals },
+        );
     }
     let (deadline_sender, stops) = supervision.init_process(&stop_signals(), &FORWARDED_SIGNALS)?;
     // The command must not inherit an ignored stop signal.
-    processes::unignore(settings.stop_signal.unwrap_or(Signal::SIGTERM))
+    processes::stop_ignoring_signal(settings.stop_signal.unwrap_or(Signal::SIGTERM))
         .context("--stop-signal cannot be used")?;
     let isolation = isolation::choose(settings.pid_namespace, settings.lifecycle.runs_commands())?;
     let (mut config, _log_guard) = campaign::init_logging_without_safety_warnings(loaded)?;

@@ -42,9 +42,9 @@ pub struct Endpoints {
     directory: Directory,
     resign_token_file: Option<PathBuf>,
     refusal_log_limiter: RefusalLogLimiter,
-    scrape: MetricsRenderer,
+    render_metrics: MetricsRenderer,
     readiness: Readiness,
-    watchers: Arc<Semaphore>,
+    watcher_permits: Arc<Semaphore>,
     /// Cancelled when the server closes.
     closing: CancellationToken,
     leases: Option<LeaseRoutes>,
@@ -56,7 +56,7 @@ impl Endpoints {
     #[must_use]
     pub fn new(
         directory: Directory,
-        scrape: MetricsRenderer,
+        render_metrics: MetricsRenderer,
         readiness: Readiness,
         resign_token_file: Option<PathBuf>,
         closing: CancellationToken,
@@ -65,9 +65,9 @@ impl Endpoints {
             directory,
             resign_token_file,
             refusal_log_limiter: RefusalLogLimiter::default(),
-            scrape,
+            render_metrics,
             readiness,
-            watchers: Arc::new(Semaphore::new(MAX_WATCHERS)),
+            watcher_permits: Arc::new(Semaphore::new(MAX_WATCHERS)),
             closing,
             leases: None,
         }

@@ -41,16 +41,16 @@ pub(crate) struct Port {
 }
 
 impl Port {
-    pub(crate) fn bind(config: &Config, taken: OnPortInUse) -> Result<Self, http::BindError> {
+    pub(crate) fn bind(config: &Config, on_port_in_use: OnPortInUse) -> Result<Self, http::BindError> {
         let address = config.http.listen;
         let bound = match http::bind(address) {
             Err(error)
                 if error.is_address_in_use()
-                    && taken != OnPortInUse::Fail
+                    && on_port_in_use != OnPortInUse::Fail
                     && !config.http.is_listen_given =>
             {
                 let (listener, bound) = http::bind(SocketAddr::new(address.ip(), 0))?;
-                if taken == OnPortInUse::UseFreePortAndWarn {
+                if on_port_in_use == OnPortInUse::UseFreePortAndWarn {
                     tracing::warn!(
                         taken = address.port(),
                         port = bound.port(),
@@ -86,8 +86,8 @@ impl HttpServer {
         mode: Mode,
         admission: &Admission,
     ) -> anyhow::Result<Self> {
-        let max_named = if mode == Mode::One { 1 } else { config.metrics.own_series };
-        let mut metrics = Metrics::new(&info, max_named)?;
+        let max_elections_with_own_series = if mode == Mode::One { 1 } else { config.metrics.own_series };
+        let mut metrics = Metrics::new(&info, max_elections_with_own_series)?;
         metrics.register_admission(admission.clone());
         Ok(Self { directory: Directory::new(info, mode, metrics.metrics_sink()), metrics })
     }
@@ -102,7 +102,7 @@ impl HttpServer {
         let Self { directory, metrics } = self;
         let Port { listener, address } = port;
         let has_moved = !config.http.is_listen_given && address.port() != DEFAULT_PORT;
-        let choice = if has_moved { PortChoice::Moved } else { PortChoice::Configured };
+        let choice = if has_moved { PortChoice::Fallback } else { PortChoice::Configured };
         let discovery_socket = agent_discovery::advertise(address, choice);
         // Log "listening" only after the signal handlers are installed, because a reader of that line may send a
         // signal at once.
@@ -121,23 +121,24 @@ impl HttpServer {
         let token_file = config.http.resign_token_file.clone();
         let endpoints = Endpoints::new(directory, scrape, config.readiness, token_file, closing.clone())
             .with_leases(leases);
-        let ended = spawn_runtime_thread("quorate-http", move || http::serve(listener, socket, endpoints))
-            .context("cannot start the thread for HTTP")?;
-        Ok(RunningHttpServer { closing, ended, _discovery_socket: discovery_socket })
+        let thread_exit =
+            spawn_runtime_thread("quorate-http", move || http::serve(listener, socket, endpoints))
+                .context("cannot start the thread for HTTP")?;
+        Ok(RunningHttpServer { closing, thread_exit, _discovery_socket: discovery_socket })
     }
 }
 
 /// The thread of the HTTP server.
 pub(crate) struct RunningHttpServer {
     closing: CancellationToken,
-    ended: oneshot::Receiver<std::io::Result<()>>,
+    thread_exit: oneshot::Receiver<std::io::Result<()>>,
     _discovery_socket: Option<UnixDatagram>,
 }
 
 impl RunningHttpServer {
     /// Returns when the server has ended by itself, which it never should. Cancel-safe.
     pub(crate) async fn wait_for_failure(&mut self) -> anyhow::Error {
-        match (&mut self.ended).await {
+        match (&mut self.thread_exit).await {
             Ok(Ok(())) => anyhow::anyhow!("the HTTP server ended by itself"),
             Ok(Err(error)) => error.into(),
             Err(_) => anyhow::anyhow!("the HTTP thread failed"),
@@ -147,8 +148,8 @@ impl RunningHttpServer {
     /// Stops the server after open requests have finished, or after [`SHUTDOWN_TIMEOUT`].
     pub(crate) async fn shut_down(self) -> anyhow::Result<()> {
         self.closing.cancel();
-        match tokio::time::timeout(SHUTDOWN_TIMEOUT, self.ended).await {
-            Ok(Ok(ended)) => Ok(ended?),
+        match tokio::time::timeout(SHUTDOWN_TIMEOUT, self.thread_exit).await {
+            Ok(Ok(thread_exit)) => Ok(thread_exit?),
             Ok(Err(_)) => bail!("the HTTP thread failed"),
             Err(_) => Ok(()),
         }
@@ -161,7 +162,7 @@ fn spawn_runtime_thread<F: Future<Output = std::io::Result<()>> + 'static>(
     name: &str,
     task: impl FnOnce() -> F + Send + 'static,
 ) -> std::io::Result<oneshot::Receiver<std::io::Result<()>>> {
-    let (sender, ended) = oneshot::channel();
+    let (sender, thread_exit) = oneshot::channel();
     let run = move || {
         let outcome = runtime::Builder::new_current_thread().enable_all().build().and_then(|runtime| {
             let outcome = runtime.block_on(task());
@@ -172,7 +173,7 @@ fn spawn_runtime_thread<F: Future<Output = std::io::Result<()>> + 'static>(
         let _ = sender.send(outcome);
     };
     std::thread::Builder::new().name(name.to_owned()).spawn(run)?;
-    Ok(ended)
+    Ok(thread_exit)
 }
 
 #[cfg(test)]
@@ -183,7 +184,7 @@ mod tests {
     #[tokio::test]
     async fn hung_blocking_task_does_not_block_thread_exit() {
         let (hang, hanging) = std::sync::mpsc::channel::<()>();
-        let ended = spawn_runtime_thread("hanging", move || async {
+        let thread_exit = spawn_runtime_thread("hanging", move || async {
             let (reads, is_reading) = oneshot::channel();
             tokio::task::spawn_blocking(move || {
                 let _ = reads.send(());
@@ -191,7 +192,7 @@ mod tests {
             });
             is_reading.await.map_err(std::io::Error::other)
         });
-        tokio::time::timeout(Duration::from_secs(5), ended.unwrap()).await.unwrap().unwrap().unwrap();
+        tokio::time::timeout(Duration::from_secs(5), thread_exit.unwrap()).await.unwrap().unwrap().unwrap();
         drop(hang);
     }
 }

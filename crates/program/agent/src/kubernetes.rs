@@ -49,9 +49,9 @@ pub struct KubernetesThread {
     recorder: EventRecorder,
     /// The gate that publishes and withdraws the leadership in all Kubernetes objects. `None` once the election has taken it.
     gate: Option<Box<dyn Gate>>,
-    end: DropGuard,
+    shutdown_guard: DropGuard,
     /// Completes when the thread has ended, in whatever way.
-    ended: oneshot::Receiver<()>,
+    thread_exit: oneshot::Receiver<()>,
 }
 
 /// The API client and the candidate's details, shared by all publishers.
@@ -92,9 +92,14 @@ impl KubernetesThread {
         let close_timeout = Some((info.ttl / CLOSE_TIMEOUT_TTL_DIVISOR).min(MAX_CLOSE_TIMEOUT));
         let send = move |command| drop(commands.try_send(command));
         let gate = single.is_some().then(|| threaded_gate(GateKind::Kubernetes, send, close_timeout));
-        let end = CancellationToken::new();
-        let (has_ended, ended) = oneshot::channel();
-        let cluster = Self { recorder: recorder.clone(), gate, end: end.clone().drop_guard(), ended };
+        let shutdown_guard = CancellationToken::new();
+        let (has_ended, thread_exit) = oneshot::channel();
+        let cluster = Self {
+            recorder: recorder.clone(),
+            gate,
+            shutdown_guard: shutdown_guard.clone().drop_guard(),
+            thread_exit,
+        };
         let revision = directory.revision();
         thread::start("quorate-kube", DeadlineTimer::new, move |runtime, alarm| {
             let server = ApiClient::new(metrics_sink);
@@ -102,11 +107,15 @@ impl KubernetesThread {
             let identity = info.identity;
             let context =
                 Rc::new(PublisherContext { server, pod, election, identity, ttl: info.ttl, recorder });
-            let publishing =
-                single.map(|handle| publish(Rc::clone(&context), publishers, handle, received, alarm, &end));
+            let publishing = single.map(|handle| {
+                publish(Rc::clone(&context), publishers, handle, received, alarm, &shutdown_guard)
+            });
             // The futures are joined, not spawned, so that a panic in any of them ends the thread.
             LocalSet::new().block_on(&runtime, async {
-                tokio::join!(OptionFuture::from(publishing), write_events(&context, queue, revision, &end));
+                tokio::join!(
+                    OptionFuture::from(publishing),
+                    write_events(&context, queue, revision, &shutdown_guard)
+                );
             });
             // Do not wait for a file read that hangs.
             runtime.shutdown_background();
@@ -134,16 +143,16 @@ impl KubernetesThread {
 
     /// Returns when the thread has ended by itself, which it never should. Cancel-safe.
     pub async fn wait_for_failure(&mut self) {
-        if !self.ended.is_terminated() {
-            let _ = (&mut self.ended).await;
+        if !self.thread_exit.is_terminated() {
+            let _ = (&mut self.thread_exit).await;
         }
     }
 
     /// Finishes the withdrawal, writes the last Events and ends the thread. Writes that take too long are lost.
     pub async fn shut_down(self) {
-        drop(self.end);
-        if !self.ended.is_terminated() {
-            let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, self.ended).await;
+        drop(self.shutdown_guard);
+        if !self.thread_exit.is_terminated() {
+            let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, self.thread_exit).await;
         }
     }
 }

@@ -15,7 +15,7 @@ const READ_INTERVAL: Duration = Duration::from_secs(2);
 /// The names and the warnings about them, or why the file cannot be read.
 type ReadResult = Result<(BTreeSet<String>, Vec<String>), String>;
 
-pub(crate) struct NameFile {
+pub(crate) struct ElectionNamesFile {
     /// The file's path; `None` if the names are fixed.
     path: Option<PathBuf>,
     names: BTreeSet<String>,
@@ -27,7 +27,7 @@ pub(crate) struct NameFile {
     read_task: Option<JoinHandle<ReadResult>>,
 }
 
-impl NameFile {
+impl ElectionNamesFile {
     pub(crate) fn new(path: Option<PathBuf>, names: BTreeSet<String>) -> Self {
         let mut interval = interval(READ_INTERVAL);
         interval.set_missed_tick_behavior(MissedTickBehavior::Delay);

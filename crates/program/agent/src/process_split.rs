@@ -63,7 +63,7 @@ pub fn stop_signals() -> Vec<Signal> {
 
 /// Runs the same command line in a child process, which the signals `stops` shut down gracefully. Returns the
 /// child's exit code once the child and its descendants have exited.
-pub(crate) fn guard(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<Exit> {
+pub(crate) fn run_guardian(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<Exit> {
     let ended = guard_elector(config.log, &config.election, stops, Scope::Program)?;
     if let (None, Some(path)) = (ended, &config.status_file) {
         remove_stale_status_file(path, config);
@@ -71,7 +71,7 @@ pub(crate) fn guard(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<E
     Ok(ended.unwrap_or(Exit::NotElected))
 }
 
-/// Like [`guard`], without a configuration. Returns `None` if the child process was killed by SIGKILL.
+/// Like [`run_guardian`], without a configuration. Returns `None` if the child process was killed by SIGKILL.
 pub(crate) fn guard_elector(
     log: Log,
     election: &str,

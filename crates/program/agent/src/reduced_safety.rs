@@ -23,7 +23,7 @@ pub(crate) fn log_for_voters(config: &Config, log: fn(&str, &str, &str)) {
 /// Logs the risky settings of [`log_for_voters`], and those specific to `exec`.
 pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
     // With `--once`, log at info level, because cron would mail a warning after each healthy run.
-    let log = if settings.is_once { inform } else { warn };
+    let log = if settings.is_once { log_risk_as_info } else { log_risk_as_warning };
     log_for_voters(config, log);
     if let Some(kind @ (Watchdog::None | Watchdog::Exit)) = config.watchdog {
         let risk = "if this process is suspended, the command runs on while another candidate leads";
@@ -43,10 +43,10 @@ pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
     }
 }
 
-fn inform(setting: &str, value: &str, risk: &str) {
+fn log_risk_as_info(setting: &str, value: &str, risk: &str) {
     tracing::info!(setting, value, "reduced safety: {risk}");
 }
 
-pub(crate) fn warn(setting: &str, value: &str, risk: &str) {
+pub(crate) fn log_risk_as_warning(setting: &str, value: &str, risk: &str) {
     tracing::warn!(setting, value, "reduced safety: {risk}");
 }

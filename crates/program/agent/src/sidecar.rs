@@ -80,9 +80,9 @@ pub fn run(
     let kind = watchdog(&loaded.config);
     let is_election_set = loaded.config.election_set.is_some();
     if kind == Watchdog::Kill && supervision.is_unguarded() {
-        return process_split::guard(
+        return process_split::run_guardian(
             &loaded.config,
-            StopSignals { kinds: &stop_signals(), from_runtime: &[] },
+            StopSignals { kinds: &stop_signals(), container_runtime_signals: &[] },
         );
     }
     let (deadline_sender, stops) = supervision.init_process(&stop_signals(), &[])?;

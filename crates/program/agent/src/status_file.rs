@@ -133,9 +133,9 @@ struct Writer {
     path: PathBuf,
     directory: Directory,
     /// Elections whose leadership may be shown, with the latest deadline that a reader may have seen.
-    open: BTreeMap<String, Option<Moment>>,
+    open_gates: BTreeMap<String, Option<Moment>>,
     /// The text of the file; empty if unknown.
-    written: String,
+    last_written_json: String,
     file_state: watch::Sender<FileState>,
 }
 
@@ -144,8 +144,8 @@ impl Writer {
         Self {
             path,
             directory,
-            open: BTreeMap::new(),
-            written: String::new(),
+            open_gates: BTreeMap::new(),
+            last_written_json: String::new(),
             file_state: watch::Sender::default(),
         }
     }
@@ -203,7 +203,7 @@ impl Writer {
     /// When the next of the shown leaderships reaches the soft deadline.
     fn next_soft_deadline(&self, now: Moment) -> Option<Moment> {
         let soft = |election: &String| self.directory.find(election)?.handle.claim().map(|claim| claim.soft);
-        self.open.keys().filter_map(soft).filter(|&soft| now.is_before(soft)).reduce(Moment::earliest)
+        self.open_gates.keys().filter_map(soft).filter(|&soft| now.is_before(soft)).reduce(Moment::earliest)
     }
 
     fn write_delay(&self) -> Duration {
@@ -220,10 +220,10 @@ impl Writer {
     ) -> Option<(Option<Moment>, oneshot::Sender<()>)> {
         match gate_command {
             GateCommand::Open(_) => {
-                self.open.insert(election, None);
+                self.open_gates.insert(election, None);
                 None
             }
-            GateCommand::Close(_, done) => Some((self.open.remove(&election).flatten(), done)),
+            GateCommand::Close(_, done) => Some((self.open_gates.remove(&election).flatten(), done)),
         }
     }
 
@@ -236,7 +236,7 @@ impl Writer {
             }
             Err(error) => {
                 // Forget the cached text so that the file is rewritten: it may have been removed with its folder.
-                self.written.clear();
+                self.last_written_json.clear();
                 if self.set_write_error(true) {
                     tracing::error!(file = %self.path.display(), %error, "the status file cannot be written");
                 }
@@ -276,7 +276,7 @@ impl Writer {
         let mut promises = BTreeMap::new();
         for entry in self.directory.all() {
             let handle = &entry.handle;
-            let is_open = self.open.contains_key(&handle.candidate_info().election);
+            let is_open = self.open_gates.contains_key(&handle.candidate_info().election);
             let claim = handle.claim().filter(|claim| is_open && claim.holds(now.at));
             let document = StatusDocument::new(handle, claim.as_deref(), is_open, now);
             promises.extend(claim.map(|claim| (document.election.clone(), claim.until)));
@@ -288,12 +288,12 @@ impl Writer {
         } else {
             serde_json::to_string(&documents.first())?
         } + "\n";
-        if text == self.written && self.path.exists() {
+        if text == self.last_written_json && self.path.exists() {
             return Ok(());
         }
-        self.open.extend(promises.iter().map(|(election, until)| (election.clone(), Some(*until))));
+        self.open_gates.extend(promises.iter().map(|(election, until)| (election.clone(), Some(*until))));
         files::replace(&self.path, |file| file.write_all(text.as_bytes()))?;
-        self.written = text;
+        self.last_written_json = text;
         self.file_state.send_modify(|file_state| file_state.deadlines = promises);
         Ok(())
     }
@@ -347,7 +347,7 @@ mod tests {
         let directory = Directory::new(handle.candidate_info().clone(), Mode::One, Arc::new(()));
         let _entry = directory.enter(&election, quorate_steering::switchover_channel().0);
         let mut file = Writer::new(place.join("status.json"), directory);
-        file.open.insert("orders".to_owned(), None);
+        file.open_gates.insert("orders".to_owned(), None);
         file.write().unwrap();
         fs::remove_dir_all(&place).unwrap();
         let now = clock::now();

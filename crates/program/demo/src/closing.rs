@@ -11,12 +11,12 @@ use super::printer::{Printer, Row, WIDTH};
 
 /// The width of a timeline bar: the line width minus the name column.
 const BAR_WIDTH: usize = WIDTH - 10;
-const WHAT_WIDTH: usize = 38;
-const PROMISED_WIDTH: usize = 24;
+const EVENT_COLUMN_WIDTH: usize = 38;
+const PROMISE_COLUMN_WIDTH: usize = 24;
 
 /// Prints a timeline of the leaders. A cell is full if its candidate was seen leading in any part of it, a
 /// dot if only its process was running, and empty otherwise.
-pub(super) fn timeline(printer: &mut Printer, leaderships: &LeadershipLog) -> io::Result<()> {
+pub(super) fn print_timeline(printer: &mut Printer, leaderships: &LeadershipLog) -> io::Result<()> {
     let begun = leaderships.process_lifetimes.iter().map(|lifetime| lifetime.from).min().unwrap_or_default();
     let end = leaderships.process_lifetimes.iter().map(|lifetime| lifetime.to).max().unwrap_or_default();
     let whole = end.saturating_sub(begun).max(Duration::from_millis(1));
@@ -54,13 +54,15 @@ fn bar_width() -> f64 {
 }
 
 /// Prints the table of promised and observed results, with a check mark on each row.
-pub(super) fn table(printer: &mut Printer, rows: &[Row]) -> io::Result<()> {
-    let head = format!("     {:<WHAT_WIDTH$} {:<PROMISED_WIDTH$} seen", "", "promised");
+pub(super) fn print_results_table(printer: &mut Printer, rows: &[Row]) -> io::Result<()> {
+    let head = format!("     {:<EVENT_COLUMN_WIDTH$} {:<PROMISE_COLUMN_WIDTH$} seen", "", "promised");
     printer.line(&format!("\n{}", printer.paint.on(&head, TextStyle::Faint)))?;
     for (n, Row { what, promised, seen }) in rows.iter().enumerate() {
         let tick = printer.paint.on("✔", TextStyle::Good);
-        printer
-            .line(&format!("  {tick} {} {what:<WHAT_WIDTH$} {promised:<PROMISED_WIDTH$} {seen}", n + 1))?;
+        printer.line(&format!(
+            "  {tick} {} {what:<EVENT_COLUMN_WIDTH$} {promised:<PROMISE_COLUMN_WIDTH$} {seen}",
+            n + 1
+        ))?;
     }
     Ok(())
 }

@@ -45,8 +45,8 @@ impl From<std::io::Error> for DemoError {
     }
 }
 
-impl From<quorate_local_redis::LocalError> for DemoError {
-    fn from(error: quorate_local_redis::LocalError) -> Self {
+impl From<quorate_local_redis::LocalServerError> for DemoError {
+    fn from(error: quorate_local_redis::LocalServerError) -> Self {
         Self::Failed(error.into())
     }
 }
@@ -128,7 +128,7 @@ impl Cluster {
         let candidates = [const { None }; CANDIDATE_NAMES.len()];
         let directory = TemporaryDirectory::new()?;
         let cluster = Self { candidates, voters, directory, start_pollers, interrupt };
-        fs::write(cluster.config(), cluster.configuration()).context("cannot write the configuration")?;
+        fs::write(cluster.config_path(), cluster.config_text()).context("cannot write the configuration")?;
         Ok(cluster)
     }
 
@@ -192,7 +192,7 @@ impl Cluster {
 
     fn start_candidate(&self, n: usize) -> Result<PolledCandidate, DemoError> {
         let log = log_path(self.directory.path(), CANDIDATE_NAMES[n]);
-        let process = Candidate::start(CANDIDATE_NAMES[n], &self.config(), &log, &self.interrupt);
+        let process = Candidate::start(CANDIDATE_NAMES[n], &self.config_path(), &log, &self.interrupt);
         if self.interrupt.is_signalled() {
             return Err(DemoError::Interrupted);
         }
@@ -206,7 +206,7 @@ impl Cluster {
     }
 
     /// How a candidate's process has ended by itself, if it has. Reported once.
-    pub(super) fn take_exit(&mut self, candidate: usize) -> Option<ExitStatus> {
+    pub(super) fn take_exit_status(&mut self, candidate: usize) -> Option<ExitStatus> {
         let status = self.candidates[candidate].as_mut()?.process.exit_status()?;
         self.candidates[candidate] = None;
         Some(status)
@@ -216,11 +216,11 @@ impl Cluster {
         tail(&log_path(self.directory.path(), name), count)
     }
 
-    fn config(&self) -> PathBuf {
+    fn config_path(&self) -> PathBuf {
         self.directory.path().join("quorate.yaml")
     }
 
-    fn configuration(&self) -> String {
+    fn config_text(&self) -> String {
         let voter =
             |(name, server): (&&str, &LocalServer)| format!("{{name: {name}, url: \"{}\"}}", server.url());
         let voters: Vec<String> = VOTERS.iter().zip(&self.voters).map(voter).collect();

@@ -155,7 +155,7 @@ impl LeadershipLog {
         None
     }
 
-    pub(super) fn total(&self) -> u64 {
+    pub(super) fn total_responses(&self) -> u64 {
         self.responses.iter().sum()
     }
 }
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn possibly_sequential_responses_are_no_violation() {
+    fn leader_responses_that_need_not_overlap_are_not_reported_as_violation() {
         let mut leaderships = LeadershipLog::default();
         lead(&mut leaderships, 0, 0, 5, 200);
         lead(&mut leaderships, 0, 20, 5, 200);

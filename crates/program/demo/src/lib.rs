@@ -45,7 +45,7 @@ pub fn has_terminal() -> bool {
 /// # Errors
 ///
 /// If no server is installed, or a process or the terminal cannot be used.
-pub fn play_live() -> anyhow::Result<Outcome> {
+pub fn run_interactive() -> anyhow::Result<Outcome> {
     live::execute(&server_program()?)
 }
 
@@ -53,8 +53,8 @@ pub fn play_live() -> anyhow::Result<Outcome> {
 ///
 /// # Errors
 ///
-/// As [`play_live`].
-pub fn play_script() -> anyhow::Result<Outcome> {
+/// As [`run_interactive`].
+pub fn run_scripted() -> anyhow::Result<Outcome> {
     script::execute(&server_program()?)
 }
 

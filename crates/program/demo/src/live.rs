@@ -33,7 +33,7 @@ use self::screen::Screen;
 use super::cluster::{CANDIDATE_NAMES, Cluster};
 use super::interrupt::Interrupt;
 use super::printer::is_dumb_terminal;
-use super::times::{Times, now};
+use super::times::{DemoTiming, now};
 use crate::Outcome;
 
 /// The redraw interval, short enough for smooth bars. Key presses are handled without waiting for the next
@@ -46,14 +46,14 @@ pub(super) fn has_interactive_terminal() -> bool {
 }
 
 pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
-    let interrupt = Interrupt::listen(screen::restore)?;
+    let interrupt = Interrupt::listen(screen::restore_terminal)?;
     let (sender, events) = channel();
     let of_candidates = sender.clone();
     let pollers = Box::new(move |candidate, address| poll_candidate(candidate, address, &of_candidates));
     // The append-only file survives SIGKILL, so a killed voter can be restarted with its data.
     let options = ServerOptions::new(binary).line("appendonly yes");
     let cluster = Cluster::start(&options, interrupt.clone(), pollers)?;
-    let mut model = Model::new(cluster.server_name()?, Times::derived());
+    let mut model = Model::new(cluster.server_name()?, DemoTiming::derived());
     let mut screen = Screen::enter()?;
     let processes = ProcessControl::start(cluster, sender)?;
     let played = play(&mut screen, &mut model, &processes, &events, &interrupt);
@@ -105,7 +105,7 @@ fn print_summary(model: &Model) -> anyhow::Result<Outcome> {
         output::print_error(&format!("not as promised: {violation}; this is a bug, please report it"));
         return Ok(Outcome::Failed);
     }
-    let responses = model.leaderships.total();
+    let responses = model.leaderships.total_responses();
     let terms = model.leaderships.observed_terms.len();
     let order = if terms > 1 { format!("; {terms} terms, each larger than the last") } else { String::new() };
     output::print(&format!(

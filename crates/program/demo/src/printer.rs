@@ -26,14 +26,19 @@ pub(super) struct Printer {
     is_terminal: bool,
     pub(super) paint: ColourMode,
     /// The description of the current wait, for the progress line.
-    waiting: Option<String>,
+    waiting_message: Option<String>,
     progress_line: String,
 }
 
 impl Printer {
     pub(super) fn for_this_process() -> Self {
         let is_terminal = io::stdout().is_terminal() && !is_dumb_terminal();
-        Self { is_terminal, paint: ColourMode::for_stdout(), waiting: None, progress_line: String::new() }
+        Self {
+            is_terminal,
+            paint: ColourMode::for_stdout(),
+            waiting_message: None,
+            progress_line: String::new(),
+        }
     }
 
     pub(super) fn line(&mut self, text: &str) -> io::Result<()> {
@@ -69,7 +74,7 @@ impl Printer {
 
     /// Sets the text of the following [`Self::tick`]s.
     pub(super) fn wait_for(&mut self, what: &str) {
-        self.waiting = Some(what.to_owned());
+        self.waiting_message = Some(what.to_owned());
     }
 
     /// Updates the progress line.
@@ -77,7 +82,7 @@ impl Printer {
         if !self.is_terminal {
             return Ok(());
         }
-        let Some(what) = self.waiting.as_ref() else { return Ok(()) };
+        let Some(what) = self.waiting_message.as_ref() else { return Ok(()) };
         let frame = waited.as_millis() / SPINNER_FRAME.as_millis();
         let spinner = SPINNER[usize::try_from(frame).unwrap_or_default() % SPINNER.len()];
         let text = format!("{spinner} {what} … {:.1} s", waited.as_secs_f64());
@@ -92,7 +97,11 @@ impl Printer {
 
     fn clear_progress_line(&mut self) -> io::Result<()> {
         self.progress_line.clear();
-        if self.waiting.take().is_some() && self.is_terminal { output::print("\r\x1b[K") } else { Ok(()) }
+        if self.waiting_message.take().is_some() && self.is_terminal {
+            output::print("\r\x1b[K")
+        } else {
+            Ok(())
+        }
     }
 }
 

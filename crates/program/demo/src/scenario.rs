@@ -30,7 +30,7 @@ pub(super) fn play(demo: &mut ScriptedDemo, rows: &mut Vec<Row>) -> Result<(), D
         third_voter_down,
         voters_back,
         voter_loses_data,
-        one_dead_one_without_data,
+        one_voter_down_and_one_emptied,
     ];
     let (mut leadership, row) = elect(demo)?;
     rows.push(row);
@@ -67,7 +67,7 @@ fn elect(demo: &mut ScriptedDemo) -> Result<StepResult, DemoError> {
     demo.printer.print_pass(&format!(
         "{} leads {} after the first candidate was started. Its term is {}: terms begin at the Unix time in \
          milliseconds and only grow, so that a database can refuse a writer that has an older one.",
-        name(leadership),
+        leader_name(leadership),
         format_duration(took),
         leadership.term
     ))?;
@@ -79,21 +79,21 @@ fn hand_over(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, D
     let times = demo.times;
     let explanation = "A leader that gets SIGTERM first stops its work, then releases the lease and notifies the \
                   others. Nobody has to wait until the lease expires.";
-    demo.printer.step(2, &format!("A clean handover: SIGTERM to {}", name(old)), explanation)?;
+    demo.printer.step(2, &format!("A clean handover: SIGTERM to {}", leader_name(old)), explanation)?;
     warm_up(demo, old)?;
     let sent_at = demo.apply_to_candidate(old.candidate, ProcessAction::Terminate)?;
     let new = demo.wait_for_next_leader(old.term, times.hand_over_limit)?;
     let status = demo.wait_for_exit(old.candidate)?;
     if !status.success() {
-        return violation(format!("{} was asked to stop and exited with: {status}", name(old)));
+        return violation(format!("{} was asked to stop and exited with: {status}", leader_name(old)));
     }
     let took = new.begun.saturating_sub(sent_at);
     demo.printer.print_pass(&format!(
         "{} leads {} after the signal, term {}. {} exited with code 0; it is started again, as a standby.",
-        name(new),
+        leader_name(new),
         format_duration(took),
         new.term,
-        name(old)
+        leader_name(old)
     ))?;
     restart_candidate(demo, old)?;
     Ok((new, Row::within("clean handover (SIGTERM)", times.hand_over_limit, took)))
@@ -107,35 +107,35 @@ fn crash(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, DemoE
         format_precise_duration(times.takeover_wait),
         format_precise_duration(times.validity)
     );
-    demo.printer.step(3, &format!("A crash: SIGKILL to {}", name(old)), &explanation)?;
+    demo.printer.step(3, &format!("A crash: SIGKILL to {}", leader_name(old)), &explanation)?;
     warm_up(demo, old)?;
     let killed = demo.apply_to_candidate(old.candidate, ProcessAction::Kill)?;
     let (old, _) = demo.leaderships().refresh_term(old);
     // Compute when the old leader sent its last observed renewal. It may have renewed once more since.
     let renewed = old.until.saturating_sub(times.validity);
-    let limit = (times.election_limit + times.renew).saturating_sub(now().saturating_sub(renewed));
+    let limit = (times.election_limit + times.renew_interval).saturating_sub(now().saturating_sub(renewed));
     let new = demo.wait_for_next_leader(old.term, limit)?;
     let after_renewal = new.begun.saturating_sub(renewed);
     if after_renewal < times.takeover_wait {
         let early = format_duration(times.takeover_wait.saturating_sub(after_renewal));
-        return violation(format!("{} took the lease {early} before it may be taken", name(new)));
+        return violation(format!("{} took the lease {early} before it may be taken", leader_name(new)));
     }
     let took = new.begun.saturating_sub(killed);
     demo.printer.print_pass(&format!(
         "{} leads {} after the crash, term {}: {} after the last renewal that was seen, and nobody may take the lease \
          before {}. {} is started again.",
-        name(new),
+        leader_name(new),
         format_duration(took),
         new.term,
         format_precise_duration(after_renewal),
         format_precise_duration(times.takeover_wait),
-        name(old)
+        leader_name(old)
     ))?;
     restart_candidate(demo, old)?;
     let promised = format!(
         "{} to {}",
         format_precise_duration(times.takeover_wait),
-        format_duration(times.election_limit + times.renew)
+        format_duration(times.election_limit + times.renew_interval)
     );
     Ok((
         new,
@@ -153,13 +153,13 @@ fn two_voters_down(demo: &mut ScriptedDemo, leadership: ObservedTerm) -> Result<
     demo.printer.step(4, "Two of the five voters down: SIGKILL to v1 and v2", explanation)?;
     demo.apply_to_voter(V1, ProcessAction::Kill)?;
     demo.apply_to_voter(V2, ProcessAction::Kill)?;
-    let hold = demo.times.hold;
+    let observation_period = demo.times.observation_period;
     let (leader_responses, all) = count_responses_while_leading(demo, leadership)?;
     demo.printer.print_pass(&format!(
         "For {}, longer than any lease that the five had granted, {} went on leading term {}: \"I lead\" in {leader_responses} of \
          {all} answers.",
-        format_duration(hold),
-        name(leadership),
+        format_duration(observation_period),
+        leader_name(leadership),
         leadership.term
     ))?;
     Ok((leadership, same_leader_row("two of five voters down")))
@@ -174,27 +174,31 @@ fn third_voter_down(demo: &mut ScriptedDemo, leadership: ObservedTerm) -> Result
     demo.apply_to_voter(V3, ProcessAction::Suspend)?;
     let frozen = now();
     let is_over = |demo: &mut ScriptedDemo| (!demo.leaderships().refresh_term(leadership).1).then_some(());
-    demo.wait_until(&format!("{} stops", name(leadership)), times.validity + times.stop_margin, is_over)?;
+    demo.wait_until(
+        &format!("{} stops", leader_name(leadership)),
+        times.validity + times.stop_margin,
+        is_over,
+    )?;
     let (leadership, _) = demo.leaderships().refresh_term(leadership);
     let (sent_at, received_at) = leadership.last_leader_response;
     // With three voters frozen there is no quorum, so the lease must end within one validity period of the freeze.
     if leadership.until > frozen + times.validity || sent_at > leadership.until {
-        return violation(format!("{} said \"I lead\" when its validity had ended", name(leadership)));
+        return violation(format!("{} said \"I lead\" when its validity had ended", leader_name(leadership)));
     }
     let margin = leadership.until.saturating_sub(received_at);
     demo.printer.print_pass(&format!(
         "{} said \"I lead\" for the last time {} after v3 froze, and {} before its lease could be taken: that is what \
          its work gets to stop.",
-        name(leadership),
+        leader_name(leadership),
         format_duration(received_at.saturating_sub(frozen)),
         format_duration(margin)
     ))?;
-    let before = demo.leaderships().total();
+    let before = demo.leaderships().total_responses();
     demo.verify_throughout("nobody leads", times.takeover_wait, |leaderships| match leaderships.leader() {
         None => Ok(()),
-        Some(leadership) => Err(format!("{} leads with two voters of five", name(leadership))),
+        Some(leadership) => Err(format!("{} leads with two voters of five", leader_name(leadership))),
     })?;
-    let responses = demo.leaderships().total() - before;
+    let responses = demo.leaderships().total_responses() - before;
     demo.printer.print_pass(&format!(
         "Nobody leads: {responses} answers in the {} after that.",
         format_duration(times.takeover_wait)
@@ -217,7 +221,7 @@ fn voters_back(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult,
     let took = new.begun.saturating_sub(back);
     demo.printer.print_pass(&format!(
         "{} leads {} after v3 answers again, term {}.",
-        name(new),
+        leader_name(new),
         format_duration(took),
         new.term
     ))?;
@@ -243,14 +247,14 @@ fn voter_loses_data(demo: &mut ScriptedDemo, leadership: ObservedTerm) -> Result
     verify_leader_now(demo, leadership)?;
     demo.printer.print_pass(&format!(
         "v4 votes for {} again {} after it was up. Same leader, same term {}.",
-        name(leadership),
+        leader_name(leadership),
         format_duration(took),
         leadership.term
     ))?;
     Ok((leadership, Row::within("voter restarted empty: re-joined", demo.times.rejoin_limit, took)))
 }
 
-fn one_dead_one_without_data(
+fn one_voter_down_and_one_emptied(
     demo: &mut ScriptedDemo,
     leadership: ObservedTerm,
 ) -> Result<StepResult, DemoError> {
@@ -261,15 +265,15 @@ fn one_dead_one_without_data(
     let took = restart_and_await_rejoin(demo, leadership, V5)?;
     demo.printer.print_pass(&format!(
         "v5 votes for {} again {} after it was up.",
-        name(leadership),
+        leader_name(leadership),
         format_duration(took)
     ))?;
-    let hold = demo.times.hold;
+    let observation_period = demo.times.observation_period;
     let (leader_responses, all) = count_responses_while_leading(demo, leadership)?;
     demo.printer.print_pass(&format!(
         "For {} more {} went on leading term {}: \"I lead\" in {leader_responses} of {all} answers.",
-        format_duration(hold),
-        name(leadership),
+        format_duration(observation_period),
+        leader_name(leadership),
         leadership.term
     ))?;
     Ok((leadership, same_leader_row("one dead, one restarted empty")))
@@ -290,7 +294,7 @@ fn restart_and_await_rejoin(
     Ok(back.saturating_sub(up))
 }
 
-/// Checks that the leadership goes on for [`super::times::Times::hold`]. Returns the number of "I lead"
+/// Checks that the leadership goes on for [`super::times::DemoTiming::observation_period`]. Returns the number of "I lead"
 /// responses, and the number of all responses.
 fn count_responses_while_leading(
     demo: &mut ScriptedDemo,
@@ -301,7 +305,7 @@ fn count_responses_while_leading(
         (leaderships.refresh_term(leadership).0.leader_responses, leaderships.responses[leadership.candidate])
     };
     let (leader_responses, all) = counts(demo);
-    verify_leader_for(demo, leadership, demo.times.hold)?;
+    verify_leader_for(demo, leadership, demo.times.observation_period)?;
     let (leader_responses_after, all_after) = counts(demo);
     Ok((leader_responses_after - leader_responses, all_after - all))
 }
@@ -315,7 +319,7 @@ fn verify_leader_for(
     leadership: ObservedTerm,
     duration: Duration,
 ) -> Result<(), DemoError> {
-    let what = format!("{} leads and renews", name(leadership));
+    let what = format!("{} leads and renews", leader_name(leadership));
     demo.verify_throughout(&what, duration, |leaderships| {
         match (leaderships.refresh_term(leadership).1, leaderships.leader()) {
             (true, None) => Ok(()),
@@ -336,9 +340,9 @@ fn verify_leader_now(demo: &ScriptedDemo, leadership: ObservedTerm) -> Result<()
 fn leader_change_message(leadership: ObservedTerm, leader: Option<ObservedTerm>) -> String {
     let now = leader.map_or_else(
         || "nobody leads".to_owned(),
-        |leader| format!("{} leads term {}", name(leader), leader.term),
+        |leader| format!("{} leads term {}", leader_name(leader), leader.term),
     );
-    format!("{} had to go on leading term {}, but {now}", name(leadership), leadership.term)
+    format!("{} had to go on leading term {}, but {now}", leader_name(leadership), leadership.term)
 }
 
 fn same_leader_row(what: &'static str) -> Row {
@@ -354,6 +358,6 @@ fn violation<T>(message: String) -> Result<T, DemoError> {
     Err(DemoError::GuaranteeViolated(message))
 }
 
-fn name(leadership: ObservedTerm) -> &'static str {
+fn leader_name(leadership: ObservedTerm) -> &'static str {
     CANDIDATE_NAMES[leadership.candidate]
 }

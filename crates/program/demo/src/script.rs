@@ -12,7 +12,7 @@ use super::interrupt::Interrupt;
 use super::printer::{Printer, Row};
 use super::scenario;
 use super::scripted::ScriptedDemo;
-use super::times::{SAMPLE_INTERVAL, TTL, Times, format_duration, now};
+use super::times::{DemoTiming, SAMPLE_INTERVAL, TTL, format_duration, now};
 use crate::Outcome;
 
 /// Runs the scripted demo, which passes only if every observation matches the protocol's guarantees.
@@ -36,7 +36,7 @@ pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
 }
 
 fn print_intro(demo: &mut ScriptedDemo) -> Result<(), DemoError> {
-    let Times { renew, .. } = demo.times;
+    let DemoTiming { renew_interval, .. } = demo.times;
     let title = "Quorate elects one leader by a majority of independent Redis servers";
     let title = demo.printer.paint.on(title, TextStyle::Bold);
     let server = demo.cluster.server_name()?;
@@ -49,7 +49,7 @@ fn print_intro(demo: &mut ScriptedDemo) -> Result<(), DemoError> {
             format!(
                 "ttl {}, renewed every {}; granted by 3 of 5",
                 duration::format(TTL),
-                duration::format(renew)
+                duration::format(renew_interval)
             ),
         ),
         (
@@ -94,9 +94,9 @@ fn print_verdict(
 
 fn summarise(demo: &mut ScriptedDemo, rows: &[Row]) -> std::io::Result<()> {
     let leaderships = demo.leaderships().clone();
-    closing::timeline(&mut demo.printer, &leaderships)?;
-    closing::table(&mut demo.printer, rows)?;
-    let responses = leaderships.total();
+    closing::print_timeline(&mut demo.printer, &leaderships)?;
+    closing::print_results_table(&mut demo.printer, rows)?;
+    let responses = leaderships.total_responses();
     let leaderships = leaderships.observed_terms.len();
     let verdict = format!(
         "{responses} answers, never two leaders at once; {leaderships} terms, each larger than the last."

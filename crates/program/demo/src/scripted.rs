@@ -15,7 +15,7 @@ use super::interrupt::Interrupt;
 use super::leadership_log::{LeadershipLog, ObservedTerm, Sample};
 use super::poller::Poller;
 use super::printer::Printer;
-use super::times::{POLL_INTERVAL, SAMPLE_INTERVAL, START_TIMEOUT, TTL, Times, format_duration, now};
+use super::times::{DemoTiming, POLL_INTERVAL, SAMPLE_INTERVAL, START_TIMEOUT, TTL, format_duration, now};
 
 /// How many lines of each candidate's log are shown after a failure.
 const TAIL_LINES: usize = 12;
@@ -27,7 +27,7 @@ struct SharedLog(Arc<Mutex<LeadershipLog>>);
 /// The state of a running scripted demo. Dropping this value ends the processes and removes the files.
 pub(super) struct ScriptedDemo {
     pub(super) printer: Printer,
-    pub(super) times: Times,
+    pub(super) times: DemoTiming,
     log: SharedLog,
     interrupt: Interrupt,
     pub(super) cluster: Cluster,
@@ -61,7 +61,7 @@ impl ScriptedDemo {
         let written = log.clone();
         let pollers = Box::new(move |candidate, address| Ok(vec![written.poll(candidate, address)?]));
         let cluster = Cluster::start(&ServerOptions::new(binary), interrupt.clone(), pollers)?;
-        Ok(Self { printer, times: Times::derived(), log, interrupt, cluster })
+        Ok(Self { printer, times: DemoTiming::derived(), log, interrupt, cluster })
     }
 
     pub(super) fn leaderships(&self) -> MutexGuard<'_, LeadershipLog> {
@@ -98,7 +98,7 @@ impl ScriptedDemo {
     /// Waits for a candidate that was asked to end.
     pub(super) fn wait_for_exit(&mut self, candidate: usize) -> Result<ExitStatus, DemoError> {
         let what = format!("{} ends", CANDIDATE_NAMES[candidate]);
-        let status = self.wait_until(&what, TTL, |demo| demo.cluster.take_exit(candidate))?;
+        let status = self.wait_until(&what, TTL, |demo| demo.cluster.take_exit_status(candidate))?;
         self.leaderships().close(candidate);
         Ok(status)
     }

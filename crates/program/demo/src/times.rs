@@ -33,13 +33,13 @@ pub(super) fn now() -> Duration {
 
 /// The protocol's time limits for [`TTL`].
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Times {
+pub(super) struct DemoTiming {
     /// How long a leader may rely on a renewal after sending it (D in docs/design/protocol.md).
     pub(super) validity: Duration,
     /// How long standbys must see no renewal before they may take the lease (O in docs/design/protocol.md).
     pub(super) takeover_wait: Duration,
     /// The interval between renewals: a fifth of the TTL.
-    pub(super) renew: Duration,
+    pub(super) renew_interval: Duration,
     /// How long before the end of its validity a leader stops saying that it leads: its work gets that time to stop.
     pub(super) stop_margin: Duration,
     /// The time limit for a first leader, counted from when candidates can campaign: `takeover_wait`, two round
@@ -54,10 +54,10 @@ pub(super) struct Times {
     /// How long a leader runs undisturbed before a step signals it, so that it has renewed its lease.
     pub(super) warm_up: Duration,
     /// How long a leader is watched to see that nothing changes: longer than any lease that was granted before.
-    pub(super) hold: Duration,
+    pub(super) observation_period: Duration,
 }
 
-impl Times {
+impl DemoTiming {
     pub(super) fn derived() -> Self {
         let timing = ElectionTiming::from_ttl(TTL);
         let validity = leader_validity(TTL);
@@ -65,13 +65,13 @@ impl Times {
         Self {
             validity,
             takeover_wait,
-            renew: timing.core.renew_interval,
+            renew_interval: timing.core.renew_interval,
             stop_margin: timing.stop_grace + timing.fence_margin,
             election_limit: takeover_wait + TTL,
             hand_over_limit: TTL / 2,
             rejoin_limit: timing.core.renew_interval * 2,
             warm_up: TTL / 2,
-            hold: TTL * 3 / 2,
+            observation_period: TTL * 3 / 2,
         }
     }
 }
@@ -102,15 +102,15 @@ mod tests {
 
     #[test]
     fn handover_limit_is_shorter_than_lease_expiry() {
-        let times = Times::derived();
-        assert!(times.hand_over_limit < times.takeover_wait.saturating_sub(times.renew));
+        let times = DemoTiming::derived();
+        assert!(times.hand_over_limit < times.takeover_wait.saturating_sub(times.renew_interval));
     }
 
     #[test]
-    fn warm_up_covers_renewals_and_hold_outlasts_lease() {
-        let times = Times::derived();
-        assert!(times.hold > times.takeover_wait);
-        assert!(times.warm_up > times.renew * 2);
+    fn warm_up_exceeds_two_renewals_and_hold_time_exceeds_takeover_wait() {
+        let times = DemoTiming::derived();
+        assert!(times.observation_period > times.takeover_wait);
+        assert!(times.warm_up > times.renew_interval * 2);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use std::os::unix::net::{SocketAddr as Name, UnixDatagram};
 use std::{fs, io};
 
 /// The kernel's list of Unix sockets.
-pub const SOCKET_TABLE: &str = "/proc/net/unix";
+pub const UNIX_SOCKET_TABLE_PATH: &str = "/proc/net/unix";
 
 /// Whether a candidate listens on its configured port or on a fallback port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub enum PortChoice {
     /// The candidate uses the default port, or the port of `http.listen`.
     Configured,
     /// The default port was taken, so the candidate uses a port that the kernel chose.
-    Moved,
+    Fallback,
 }
 
 impl PortChoice {
@@ -27,7 +27,7 @@ impl PortChoice {
     fn prefix(self) -> &'static str {
         match self {
             Self::Configured => "quorate-configured/",
-            Self::Moved => "quorate/",
+            Self::Fallback => "quorate/",
         }
     }
 }
@@ -45,14 +45,14 @@ pub fn advertise(address: SocketAddr, choice: PortChoice) -> Option<UnixDatagram
 ///
 /// # Errors
 ///
-/// If [`SOCKET_TABLE`] cannot be read.
-pub fn agents(choice: PortChoice) -> io::Result<Vec<SocketAddr>> {
+/// If [`UNIX_SOCKET_TABLE_PATH`] cannot be read.
+pub fn discover_agents(choice: PortChoice) -> io::Result<Vec<SocketAddr>> {
     // Read bytes instead of a string, because other programs' socket names need not be valid UTF-8.
-    let table = fs::read(SOCKET_TABLE)?;
+    let table = fs::read(UNIX_SOCKET_TABLE_PATH)?;
     let table = String::from_utf8_lossy(&table);
     let prefix = format!(" @{}", choice.prefix());
     let advertised = table.lines().filter_map(|line| line.split_once(&prefix)?.1.parse().ok());
-    Ok(advertised.map(reachable).filter(|&address| is_local_address(address)).collect())
+    Ok(advertised.map(connectable_address).filter(|&address| is_local_address(address)).collect())
 }
 
 /// Whether the address belongs to this host, tested by binding to it.
@@ -63,7 +63,7 @@ fn is_local_address(mut address: SocketAddr) -> bool {
 
 /// The address at which processes of this host reach a candidate that listens on `bound`.
 #[must_use]
-pub fn reachable(bound: SocketAddr) -> SocketAddr {
+pub fn connectable_address(bound: SocketAddr) -> SocketAddr {
     let ip = match bound.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
         // Use IPv4 loopback: a socket on `[::]` also accepts IPv4, and some hosts have no IPv6 loopback.

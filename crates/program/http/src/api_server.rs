@@ -40,9 +40,11 @@ pub enum ConfigError {
 /// The address or the credentials cannot be read, or requests would have to go through a proxy.
 pub async fn config() -> Result<Config, ConfigError> {
     let mut config = if has_kubeconfig() {
-        Config::from_kubeconfig(&KubeConfigOptions::default()).await.map_err(|error| unreadable(&error))?
+        Config::from_kubeconfig(&KubeConfigOptions::default())
+            .await
+            .map_err(|error| unreadable_config_error(&error))?
     } else {
-        Config::incluster().map_err(|error| unreadable(&error))?
+        Config::incluster().map_err(|error| unreadable_config_error(&error))?
     };
     check_proxy(&mut config, |name| std::env::var(name).ok())?;
     config.connect_timeout = Some(REQUEST_TIMEOUT);
@@ -53,7 +55,7 @@ pub async fn config() -> Result<Config, ConfigError> {
 }
 
 /// Adds the remedy to an error that kube reports about the address or the credentials.
-pub fn unreadable(error: &dyn Error) -> ConfigError {
+pub fn unreadable_config_error(error: &dyn Error) -> ConfigError {
     let remedy = if has_kubeconfig() {
         "check the file that KUBECONFIG names, and HTTPS_PROXY"
     } else {

@@ -54,7 +54,7 @@ type ResponseFuture = Pin<Box<dyn Future<Output = ResponseResult> + Send>>;
 pub struct Connection {
     is_busy: AtomicBool,
     /// Cancelling this token closes the connection.
-    pub end: CancellationToken,
+    pub close_token: CancellationToken,
     /// The client's TCP address, or the Unix socket.
     pub peer: Peer,
 }
@@ -191,10 +191,11 @@ impl Connections {
                 return;
             };
             if let Some(connection) = self.oldest_first.remove(idle) {
-                connection.end.cancel();
+                connection.close_token.cancel();
             }
         }
-        let connection = Connection { is_busy: AtomicBool::new(false), end: CancellationToken::new(), peer };
+        let connection =
+            Connection { is_busy: AtomicBool::new(false), close_token: CancellationToken::new(), peer };
         let connection = Arc::new(connection);
         self.oldest_first.push_back(Arc::clone(&connection));
         self.tasks.spawn(serve_connection(handshake, self.router.clone(), connection, self.closing.clone()));
@@ -212,7 +213,7 @@ async fn serve_connection<S: Stream>(
     closing: CancellationToken,
 ) {
     let handshake = tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake);
-    let Some(Ok(Ok(stream))) = connection.end.run_until_cancelled(handshake).await else { return };
+    let Some(Ok(Ok(stream))) = connection.close_token.run_until_cancelled(handshake).await else { return };
     let router_service = TowerToHyperService::new(router);
     let state = Arc::clone(&connection);
     let service = service_fn(move |mut request: Request<Incoming>| {
@@ -227,11 +228,11 @@ async fn serve_connection<S: Stream>(
         let survives_disconnect = request.method() == Method::DELETE;
         let response_future = router_service.call(request);
         let response_future: ResponseFuture =
-            if survives_disconnect { detached(response_future) } else { Box::pin(response_future) };
+            if survives_disconnect { spawn_detached(response_future) } else { Box::pin(response_future) };
         let connection = Arc::clone(&connection);
         async move {
             let response = response_future.await?;
-            connection.is_busy.store(is_stream(&response), Ordering::Relaxed);
+            connection.is_busy.store(is_event_stream(&response), Ordering::Relaxed);
             Ok::<_, Infallible>(response)
         }
     });
@@ -242,18 +243,18 @@ async fn serve_connection<S: Stream>(
     tokio::select! {
         // It does not matter how the client ended the connection.
         _ = serving.as_mut() => return,
-        () = state.end.cancelled() => return,
+        () = state.close_token.cancelled() => return,
         () = closing.cancelled() => serving.as_mut().graceful_shutdown(),
     }
     let _ = serving.await;
 }
 
 /// Runs a request to its end, also if the returned future is dropped.
-fn detached(response_future: impl Future<Output = ResponseResult> + Send + 'static) -> ResponseFuture {
+fn spawn_detached(response_future: impl Future<Output = ResponseResult> + Send + 'static) -> ResponseFuture {
     let task = tokio::spawn(response_future);
     Box::pin(async { task.await.unwrap_or_else(|_| Ok(StatusCode::INTERNAL_SERVER_ERROR.into_response())) })
 }
 
-fn is_stream<B>(response: &Response<B>) -> bool {
+fn is_event_stream<B>(response: &Response<B>) -> bool {
     response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes() == b"text/event-stream")
 }

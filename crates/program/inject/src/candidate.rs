@@ -21,8 +21,8 @@ use parts::PodParts;
 pub(crate) use parts::{CONFIGURATION_VOLUME, SHARED_ELECTION_VARIABLE, STATE_DIRECTORY, STATE_VOLUME};
 
 /// The name of the candidate's port, which monitors scrape, and of the container that is added.
-pub(crate) const NAME: &str = "quorate";
-pub(crate) const PROGRAM: &str = "/opt/quorate/quorate";
+pub(crate) const CONTAINER_AND_PORT_NAME: &str = "quorate";
+pub(crate) const PROGRAM_PATH: &str = "/opt/quorate/quorate";
 /// The pod label by which a release's network policy and monitors select injected pods.
 pub(crate) const RELEASE_LABEL: &str = "quorate.dev/release";
 
@@ -87,7 +87,7 @@ pub(crate) fn add(
     }
     rollout::warn_of_canaries(workload, settings, report);
     if settings.traffic == Traffic::Leader {
-        leader_label::record_key(
+        leader_label::record_label_key(
             &parts,
             &workload.template(&before)["metadata"]["labels"],
             &mut record,
@@ -111,14 +111,14 @@ fn add_candidate(
         record.election.replace("$(POD_NAMESPACE)", workload.namespace.as_deref().unwrap_or("NAMESPACE"));
     let shared = if parts.settings.is_election_shared { ", which others may share" } else { "" };
     report.change(format!("election {election}{shared}, on {}", record.voters));
-    warn_of_sharing(parts, record, report);
+    warn_of_shared_election(parts, record, report);
 
     let container = workload.container(object, fields::name(work))?;
     let (env, added) = if parts.settings.mode == Mode::Exec {
         warn_of_shadowed_options(parts, report);
-        (parts.env(), exec::wrap(parts, container, record, report)?)
+        (parts.env(), exec::wrap_work_container(parts, container, record, report)?)
     } else {
-        (vec![parts.address()], sidecar(parts, report))
+        (vec![parts.sidecar_address_variable()], sidecar(parts, report))
     };
     let env = without_existing_env(env, work)?;
     record.env = names(&env);
@@ -130,7 +130,7 @@ fn add_candidate(
 
 /// Warns if the election's name lacks the namespace, because a copy of the manifest in another namespace
 /// would compete for the lease. `charts/quorate/templates/injector/hints.yaml` has the same rule.
-fn warn_of_sharing(parts: &PodParts, record: &InjectionRecord, report: &mut Report) {
+fn warn_of_shared_election(parts: &PodParts, record: &InjectionRecord, report: &mut Report) {
     let name = &record.election;
     let namespace = parts.workload.namespace.as_deref();
     let has_namespace = [name, &record.voters].iter().any(|text| text.contains("$(POD_NAMESPACE)"))
@@ -189,14 +189,17 @@ fn warn_of_shadowed_options(parts: &PodParts, report: &mut Report) {
 
 fn sidecar(parts: &PodParts, report: &mut Report) -> Value {
     report.change(format!(
-        "the sidecar {NAME} campaigns for container {}, on port {}",
+        "the sidecar {CONTAINER_AND_PORT_NAME} campaigns for container {}, on port {}",
         fields::name(parts.work),
         parts.port
     ));
     // The kubelet probes the pod's IP address. An IPv6 address needs brackets, and `quorate run` also accepts
     // them for IPv4.
-    let host =
-        if parts.settings.is_at_least_0_2() { format!("[{}]", parts.pod_ip()) } else { "localhost".into() };
+    let host = if parts.settings.is_format_at_least_0_2() {
+        format!("[{}]", parts.pod_ip())
+    } else {
+        "localhost".into()
+    };
     let mut derived = health::options(parts.work, parts.settings, &host, report);
     if crate::handlers::has_probe_or_hook(&derived, parts.settings) {
         derived.push(("--probe-host", parts.pod_ip()));
@@ -262,11 +265,11 @@ fn refuse_taken_names(pod: &Value, volumes: &[String]) -> Result<(), String> {
     let taken =
         |what: &str, name: &str| Err(format!("its pods have a {what} named {name} already: rename it"));
     for container in containers(pod) {
-        if fields::name(container) == NAME {
-            return taken("container", NAME);
+        if fields::name(container) == CONTAINER_AND_PORT_NAME {
+            return taken("container", CONTAINER_AND_PORT_NAME);
         }
-        if items(&container["ports"]).iter().any(|port| fields::name(port) == NAME) {
-            return taken("port", NAME);
+        if items(&container["ports"]).iter().any(|port| fields::name(port) == CONTAINER_AND_PORT_NAME) {
+            return taken("port", CONTAINER_AND_PORT_NAME);
         }
     }
     let volume = names(items(&pod["volumes"])).into_iter().find(|name| volumes.contains(name));

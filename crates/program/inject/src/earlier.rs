@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::candidate::{self, NAME, RELEASE_LABEL, SHARED_ELECTION_VARIABLE};
+use crate::candidate::{self, CONTAINER_AND_PORT_NAME, RELEASE_LABEL, SHARED_ELECTION_VARIABLE};
 use crate::fields::{self, items};
 use crate::record::InjectionRecord;
 use crate::workload::Workload;
@@ -46,7 +46,7 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
         // Do not mistake `--probe-host` for a user's option: the injection adds it if the user gives `--health-probe`.
         derived.push("--probe-host=$(POD_IP)".into());
     }
-    let later_words = words[derived_prefix_len(&words)..].iter();
+    let later_words = words[count_leading_derived_options(&words)..].iter();
     // `--workload` with the recorded name is not a user's option either: the workload may have been renamed since
     // the injection.
     let former_name = format!("--workload={}", record.election);
@@ -59,7 +59,7 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
         has(&derived) && !has(&words)
     };
     settings.converts_probes = !is_left_out(|flag| flag.ends_with("-probe") || flag.starts_with("--health-"));
-    settings.allows_trials = !(settings.has_trials() && is_left_out(|flag| flag == "--revision"));
+    settings.allows_trials = !(settings.has_rollout_trials() && is_left_out(|flag| flag == "--revision"));
     if settings.has_option("--trust-servers") {
         settings.trust_servers = None;
     }
@@ -92,7 +92,7 @@ fn derived_options(workload: &Workload, original: &Value, settings: &Settings) -
 /// How many of the candidate's first arguments certainly came from the injection and not from the user, even if the
 /// workload has changed since. These include all arguments for probes and hooks, because the API server alone may
 /// change those fields.
-fn derived_prefix_len(words: &[String]) -> usize {
+fn count_leading_derived_options(words: &[String]) -> usize {
     const HEALTH_TIMING_FLAGS: [&str; 3] = ["--health-interval=", "--health-timeout=", "--health-failures="];
     let state_directory = format!("--state-dir={}", candidate::STATE_DIRECTORY);
     let begins_with_check = words.len() > HEALTH_TIMING_FLAGS.len()
@@ -113,7 +113,7 @@ impl InjectedTemplate<'_> {
 
     /// The injected container: the sidecar, or the init container that copies the `quorate` binary.
     fn added_container(&self) -> &Value {
-        self.container("initContainers", NAME)
+        self.container("initContainers", CONTAINER_AND_PORT_NAME)
     }
 
     fn mode(&self) -> Mode {
@@ -127,7 +127,7 @@ impl InjectedTemplate<'_> {
     }
 
     /// The container in which the candidate runs.
-    fn candidate(&self) -> &Value {
+    fn candidate_container(&self) -> &Value {
         if self.mode() == Mode::Exec {
             self.container("containers", &self.record.container)
         } else {
@@ -135,21 +135,21 @@ impl InjectedTemplate<'_> {
         }
     }
 
-    fn words(&self, key: &str) -> impl Iterator<Item = String> {
-        items(&self.candidate()[key]).iter().filter_map(Value::as_str).map(str::to_owned)
+    fn command_words(&self, key: &str) -> impl Iterator<Item = String> {
+        items(&self.candidate_container()[key]).iter().filter_map(Value::as_str).map(str::to_owned)
     }
 
     fn options(&self) -> Vec<String> {
         match self.mode() {
-            Mode::Exec => self.words("command").skip(2).take_while(|word| word != "--").collect(),
-            Mode::Sidecar | Mode::Agent => self.words("args").skip(1).collect(),
+            Mode::Exec => self.command_words("command").skip(2).take_while(|word| word != "--").collect(),
+            Mode::Sidecar | Mode::Agent => self.command_words("args").skip(1).collect(),
         }
     }
 
     /// The value of a variable that the injection has added.
-    fn variable(&self, name: &str) -> Option<&str> {
+    fn env_value(&self, name: &str) -> Option<&str> {
         let is_added = self.mode() != Mode::Exec || self.record.env.iter().any(|added| added == name);
-        items(&self.candidate()["env"]).iter().find(|one| is_added && fields::name(one) == name)?["value"]
+        items(&self.candidate_container()["env"]).iter().find(|one| is_added && fields::name(one) == name)?["value"]
             .as_str()
     }
 
@@ -167,12 +167,12 @@ impl InjectedTemplate<'_> {
         let is_version_0_1 =
             mode == Mode::Exec && !record.volumes.iter().any(|name| name == candidate::STATE_VOLUME);
         let is_command_given = record.former_container.contains_key("command") && record.image.is_none();
-        let command = self.words("command").skip_while(|word| word != "--").skip(1);
+        let command = self.command_words("command").skip_while(|word| word != "--").skip(1);
         let is_default_election = record.is_agent() || record.election == self.workload.default_election();
         Some(Settings {
             voters: self.voters()?,
             secrets: self.secrets(),
-            trust_servers: self.variable("QUORATE_TRUST_SERVERS").map(Into::into),
+            trust_servers: self.env_value("QUORATE_TRUST_SERVERS").map(Into::into),
             image: image.to_owned(),
             pull_policy: self.added_container()["imagePullPolicy"]
                 .as_str()
@@ -181,20 +181,20 @@ impl InjectedTemplate<'_> {
             pull_secrets: record.pull_secrets.clone(),
             wrapping: if is_version_0_1 { Wrapping::Version01 } else { Wrapping::Current },
             mode,
-            readiness: if self.variable("QUORATE_READINESS") == Some("leader") {
+            readiness: if self.env_value("QUORATE_READINESS") == Some("leader") {
                 Readiness::Leader
             } else {
                 Readiness::Candidate
             },
             traffic: if record.leader_label.is_some() { Traffic::Leader } else { Traffic::All },
             election: (!is_default_election).then(|| record.election.clone()),
-            is_election_shared: self.variable(SHARED_ELECTION_VARIABLE).is_some(),
+            is_election_shared: self.env_value(SHARED_ELECTION_VARIABLE).is_some(),
             replicas: None,
             containers: self.containers(),
             command: if is_command_given { command.collect() } else { Vec::new() },
             images: BTreeMap::new(),
             port: self
-                .variable("QUORATE_HTTP_LISTEN")
+                .env_value("QUORATE_HTTP_LISTEN")
                 .and_then(|address| address.rsplit(':').next()?.parse().ok()),
             converts_probes: true,
             allows_trials: true,
@@ -208,7 +208,7 @@ impl InjectedTemplate<'_> {
         let Some(configuration) =
             self.volumes().find(|volume| fields::name(volume) == candidate::CONFIGURATION_VOLUME)
         else {
-            return Some(Voters::Own(split_voters(self.variable("QUORATE_VOTERS")?)));
+            return Some(Voters::Own(split_voters(self.env_value("QUORATE_VOTERS")?)));
         };
         let name = self.template["metadata"]["labels"][RELEASE_LABEL].as_str()?.to_owned();
         let fullname = fields::name(&configuration["configMap"]).strip_suffix("-injected").map(str::to_owned);

@@ -14,7 +14,7 @@ pub(crate) fn name(item: &Value) -> &str {
 }
 
 /// The mapping at `path`. Missing mappings along the path are created.
-pub(crate) fn mapping<'a>(value: &'a mut Value, path: &[&str]) -> Result<&'a mut Object, String> {
+pub(crate) fn ensure_mapping_at<'a>(value: &'a mut Value, path: &[&str]) -> Result<&'a mut Object, String> {
     let wrong = || format!("{} must be a mapping", path.join("."));
     let mut at = value.as_object_mut().ok_or_else(wrong)?;
     for key in path {

@@ -21,11 +21,15 @@ const PROBES: [(&str, &str); 3] = [
     ("readinessProbe", "--readiness-probe"),
 ];
 const HOOKS: [(&str, &str); 2] = [("postStart", "--post-start"), ("preStop", "--pre-stop")];
-const ACTIONS: [&str; 5] = ["exec", "httpGet", "tcpSocket", "grpc", "sleep"];
+const HANDLER_ACTIONS: [&str; 5] = ["exec", "httpGet", "tcpSocket", "grpc", "sleep"];
 
 /// The options for the probes of the work.
-pub(crate) fn probes(work: &Value, settings: &Settings, report: &mut Report) -> Result<Options, String> {
-    let (keys, options) = convert(&PROBES, work, work, settings, report)?;
+pub(crate) fn probe_options(
+    work: &Value,
+    settings: &Settings,
+    report: &mut Report,
+) -> Result<Options, String> {
+    let (keys, options) = handlers_to_options(&PROBES, work, work, settings, report)?;
     if !keys.is_empty() {
         report.change(format!("the candidate probes the work while it runs: {}", keys.join(", ")));
     }
@@ -33,7 +37,7 @@ pub(crate) fn probes(work: &Value, settings: &Settings, report: &mut Report) -> 
 }
 
 /// Removes the lifecycle hooks from the container, and returns the options that pass them to the candidate.
-pub(crate) fn hooks(
+pub(crate) fn move_hooks_to_options(
     work: &Value,
     settings: &Settings,
     container: &mut Object,
@@ -58,7 +62,7 @@ pub(crate) fn hooks(
             ));
         }
     }
-    let (keys, options) = convert(&hooks, lifecycle, work, settings, report)?;
+    let (keys, options) = handlers_to_options(&hooks, lifecycle, work, settings, report)?;
     if !keys.is_empty() {
         report.change(format!("the candidate runs the work's hooks in each term: {}", keys.join(", ")));
     }
@@ -72,11 +76,11 @@ pub(crate) fn hooks(
 fn is_unknown_hook(hook: &Value) -> bool {
     SupportedHandler::of(hook, false)
         .ok()
-        .is_none_or(|known| action(&known.handler).is_none() && !known.warnings.is_empty())
+        .is_none_or(|known| action_key(&known.handler).is_none() && !known.warnings.is_empty())
 }
 
-fn action(handler: &Value) -> Option<&'static str> {
-    ACTIONS.into_iter().find(|key| handler[key].is_object())
+fn action_key(handler: &Value) -> Option<&'static str> {
+    HANDLER_ACTIONS.into_iter().find(|key| handler[key].is_object())
 }
 
 /// Whether the candidate gets a probe or a hook, from the container or from the user's options.
@@ -86,7 +90,7 @@ pub(crate) fn has_probe_or_hook(derived: &Options, settings: &Settings) -> bool 
         .iter()
         .chain(&HOOKS)
         .map(|(_, flag)| *flag)
-        .chain([other_containers::FLAG, health::PROBE_FLAG]);
+        .chain([other_containers::OTHER_PROBE_FLAG, health::PROBE_FLAG]);
     flags.any(|flag| is_derived(flag) || settings.has_option(flag))
 }
 
@@ -101,7 +105,7 @@ pub(crate) fn warn_of_replaced_probes(work: &Value, cause: &str, report: &mut Re
 
 /// Converts the probes or hooks in `parent` to options. Returns the keys of the converted handlers, and the
 /// options.
-fn convert(
+fn handlers_to_options(
     handlers: &[(&'static str, &'static str)],
     parent: &Value,
     work: &Value,
@@ -173,7 +177,7 @@ pub(crate) fn handler_json(
         known.downgrade_for_0_2();
     }
     let SupportedHandler { mut handler, warnings } = known;
-    let action = action(&handler).ok_or("has no action that this version of Quorate knows")?;
+    let action = action_key(&handler).ok_or("has no action that this version of Quorate knows")?;
     if let Some(port) = handler.get_mut(action).and_then(|action| action.get_mut("port")) {
         *port = port_number(port, work)?.into();
     }

@@ -20,7 +20,7 @@ pub(crate) const PROBE_FLAG: &str = "--health-probe";
 /// Deployment's default progress deadline.
 const DEFAULT_START_PERIOD_SECONDS: u64 = 600;
 
-const UNKNOWN_VALUE: &str = "has an unknown scheme, protocol or mode";
+const UNKNOWN_VALUE_MESSAGE: &str = "has an unknown scheme, protocol or mode";
 
 /// The characters to percent-encode in a probe's path. Braces would be mistaken for the placeholder
 /// `{election}`.
@@ -34,7 +34,7 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
     }
     let probes = PROBES[..2].iter().filter(|key| work[key].is_object());
     let checks: Vec<_> =
-        probes.map(|key| (key, equivalent_check(&work[key], work, host, settings))).collect();
+        probes.map(|key| (key, equivalent_health_check(&work[key], work, host, settings))).collect();
     let obstacles: Vec<_> = checks
         .iter()
         .filter_map(|(key, check)| Some(format!("the {key} {}", check.as_ref().err()?)))
@@ -71,13 +71,13 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
                 obstacles.join(" and ")
             ));
         }
-        if settings.mode == Mode::Sidecar && settings.is_at_least_0_2() {
+        if settings.mode == Mode::Sidecar && settings.is_format_at_least_0_2() {
             warn_of_readiness(work, key, report);
         }
         let mut options = vec![
             check,
             ("--health-interval", format!("{}s", period_seconds(probe))),
-            ("--health-timeout", format!("{}s", number(probe, "timeoutSeconds", 1))),
+            ("--health-timeout", format!("{}s", probe_number_or(probe, "timeoutSeconds", 1))),
             ("--health-failures", failure_threshold(probe).to_string()),
         ];
         if settings.mode == Mode::Exec {
@@ -120,7 +120,7 @@ fn warn_of_readiness(work: &Value, checked: &str, report: &mut Report) {
 
 /// The flag and value of a health check that is equivalent to the probe. The error says why no such check
 /// exists.
-fn equivalent_check(
+fn equivalent_health_check(
     probe: &Value,
     work: &Value,
     host: &str,
@@ -153,7 +153,7 @@ fn equivalent_check(
 /// server has filled them in.
 fn request_json(probe: &Value, work: &Value) -> Result<String, &'static str> {
     const DEFAULTS: [(&str, &str); 4] = [("path", "/"), ("path", ""), ("scheme", "HTTP"), ("service", "")];
-    let known = SupportedHandler::of(probe, true).or(Err(UNKNOWN_VALUE))?.handler;
+    let known = SupportedHandler::of(probe, true).or(Err(UNKNOWN_VALUE_MESSAGE))?.handler;
     let action = if known["httpGet"].is_object() { "httpGet" } else { "grpc" };
     let mut fields = known[action].as_object().cloned().unwrap_or_default();
     fields.retain(|name, value| !value.as_str().is_some_and(|text| DEFAULTS.contains(&(name, text))));
@@ -165,7 +165,7 @@ fn request_json(probe: &Value, work: &Value) -> Result<String, &'static str> {
 fn address(probe: &Value, work: &Value, default_host: &str) -> Result<String, &'static str> {
     let handler = ["httpGet", "tcpSocket", "grpc"].iter().map(|key| &probe[key]).find(|one| one.is_object());
     let handler = handler.ok_or("checks nothing")?;
-    SupportedHandler::of(probe, true).or(Err(UNKNOWN_VALUE))?;
+    SupportedHandler::of(probe, true).or(Err(UNKNOWN_VALUE_MESSAGE))?;
     let port = handlers::port_number(&handler["port"], work)?;
     Ok(match handler["host"].as_str().unwrap_or_default() {
         "" => format!("{default_host}:{port}"),
@@ -205,7 +205,7 @@ fn shell_quote(word: &Value) -> String {
 /// The seconds that the kubelet's probes would have allowed the work for its start.
 fn start_period(work: &Value, key: &str) -> u64 {
     let startup = &work["startupProbe"];
-    let delay = |probe| number(probe, "initialDelaySeconds", 0);
+    let delay = |probe| probe_number_or(probe, "initialDelaySeconds", 0);
     let of_startup = match (startup.is_object(), key) {
         (true, _) => delay(startup) + period_seconds(startup) * failure_threshold(startup),
         (false, "readinessProbe") => DEFAULT_START_PERIOD_SECONDS,
@@ -215,14 +215,14 @@ fn start_period(work: &Value, key: &str) -> u64 {
 }
 
 fn period_seconds(probe: &Value) -> u64 {
-    number(probe, "periodSeconds", 10)
+    probe_number_or(probe, "periodSeconds", 10)
 }
 
 fn failure_threshold(probe: &Value) -> u64 {
-    number(probe, "failureThreshold", 3)
+    probe_number_or(probe, "failureThreshold", 3)
 }
 
 /// Reads a numeric field of a probe. As in Kubernetes, the value has 31 bits, and 0 selects the default.
-fn number(probe: &Value, key: &str, default: u64) -> u64 {
+fn probe_number_or(probe: &Value, key: &str, default: u64) -> u64 {
     probe[key].as_u64().filter(|number| (1..1 << 31).contains(number)).unwrap_or(default)
 }

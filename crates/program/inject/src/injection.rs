@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::image::RecordedImage;
 use crate::neighbours::Neighbours;
 use crate::record::InjectionRecord;
-use crate::standbys::{Standbys, Tool};
+use crate::standbys::{InjectionTool, Standbys};
 use crate::workload::Workload;
 use crate::{
     Advice, Error, Readiness, Report, Settings, SettingsSource, Traffic, candidate, earlier, labelled, live,
@@ -97,9 +97,9 @@ impl<'a> Injection<'a> {
         }
         let services = &self.neighbours.services(workload, object);
         let standbys = Standbys { workload, object, record: &record, neighbours: self.neighbours, services };
-        let tool = Tool::InjectCommand { is_live: live::is_live(&before) };
+        let tool = InjectionTool::InjectCommand { is_live: live::is_live(&before) };
         standbys.advise(&settings, tool, Some(&self.neighbours.workloads), report);
-        keep_usable_advice(workload, original, &known, report);
+        retain_applicable_advice(workload, original, &known, report);
         if let Some(port) = settings.port
             && workload.template(object)["spec"]["hostNetwork"] == true
         {
@@ -167,13 +167,18 @@ impl<'a> Injection<'a> {
 
 /// Drops advised flags that the next run of `inject` might refuse. `original` is the workload without a
 /// candidate.
-fn keep_usable_advice(workload: &Workload, mut original: Value, settings: &Settings, report: &mut Report) {
+fn retain_applicable_advice(
+    workload: &Workload,
+    mut original: Value,
+    settings: &Settings,
+    report: &mut Report,
+) {
     if report.advice.contains(&Advice::ReuseValues) {
         // Advise only `--reuse-values`, because any other advice rests on settings that this flag would change.
         report.advice = [Advice::ReuseValues].into();
     } else if report.advice.contains(&Advice::TrafficToLeader) {
         let advised = Settings { traffic: Traffic::Leader, ..settings.clone() };
-        if !settings.is_at_least_0_2()
+        if !settings.is_format_at_least_0_2()
             || candidate::add(workload, &mut original, &advised, &mut Report::default()).is_err()
         {
             report.advice.remove(&Advice::TrafficToLeader);

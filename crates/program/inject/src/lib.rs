@@ -106,7 +106,7 @@ pub fn needed_images(
     source: &dyn SettingsSource,
 ) -> Result<BTreeSet<String>, Error> {
     let mut images = BTreeSet::new();
-    change(manifests, only, false, &Neighbours::default(), |workload, object, _| {
+    edit_workloads(manifests, only, false, &Neighbours::default(), |workload, object, _| {
         let mut original = object.clone();
         let recorded = InjectionRecord::undo(workload, &mut original)?.and_then(|former| former.image);
         let settings = source.settings(earlier::settings(workload, object).as_ref())?;
@@ -130,7 +130,7 @@ pub fn inject(manifests: &str, only: &[String], source: &dyn SettingsSource) -> 
         is_selected(workload, only) && skip_reason(workload, object, only) == Ok(None)
     })?;
     let mut injection = Injection::new(source, &neighbours);
-    let output = change(manifests, only, false, &neighbours, |workload, object, report| {
+    let output = edit_workloads(manifests, only, false, &neighbours, |workload, object, report| {
         injection.edit(workload, object, report)
     })?;
     injection.finish()?;
@@ -144,7 +144,7 @@ pub fn inject(manifests: &str, only: &[String], source: &dyn SettingsSource) -> 
 /// The input is not a list of manifests, or what was injected has been changed beyond recognition.
 pub fn remove(manifests: &str, only: &[String], replicas: Option<u16>) -> Result<Output, Error> {
     let neighbours = Neighbours::of(manifests, |_, _| false)?;
-    change(manifests, only, only.is_empty(), &neighbours, |workload, object, report| {
+    edit_workloads(manifests, only, only.is_empty(), &neighbours, |workload, object, report| {
         let before = object.clone();
         let Some(record) = InjectionRecord::undo(workload, object)? else {
             report.change("left alone: nothing was injected");
@@ -167,7 +167,7 @@ pub fn remove(manifests: &str, only: &[String], replicas: Option<u16>) -> Result
 
 /// Applies `edit` to each chosen workload, then updates Services, monitors and RBAC objects. With
 /// `removes_all`, these objects are restored even if their workload is not in the input.
-fn change(
+fn edit_workloads(
     manifests: &str,
     only: &[String],
     removes_all: bool,
@@ -203,7 +203,7 @@ fn change(
             let mut edited = object.clone();
             edit(&workload, &mut edited, &mut report).map_err(refused)?;
             if fields::without_nulls(&edited) != fields::without_nulls(object) {
-                live::prepare(&workload, object, &mut edited, &mut report);
+                live::prepare_for_apply(&workload, object, &mut edited, &mut report);
                 *object = edited;
             }
         }
@@ -227,7 +227,7 @@ fn is_selected(workload: &Workload, only: &[String]) -> bool {
 /// The reason to skip a workload, if any. Fails if `only` explicitly names a workload that cannot be
 /// injected.
 fn skip_reason(workload: &Workload, object: &Value, only: &[String]) -> Result<Option<String>, String> {
-    if let Some(why) = workload.borrowed_template_reason(object) {
+    if let Some(why) = workload.workload_ref_skip_reason(object) {
         // Fail only for `KIND/NAME`. A bare name may mean the Rollout's Deployment, which often has the same name.
         let is_meant = only.iter().any(|name| name.contains('/') && workload.matches_name(name));
         return if is_meant { Err(why) } else { Ok(Some(why)) };

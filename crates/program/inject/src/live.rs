@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::Report;
 use crate::fields::{self, items};
-use crate::record::ANNOTATION;
+use crate::record::RECORD_ANNOTATION;
 use crate::workload::{Kind, Workload};
 
 /// The metadata fields that the API server writes. If a `resourceVersion` gets into the last applied
@@ -21,7 +21,7 @@ const CONTROLLER_ANNOTATIONS: [&str; 3] = [
 ];
 const GENERATED_JOB_LABELS: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
 
-pub(crate) fn prepare(workload: &Workload, before: &Value, after: &mut Value, report: &mut Report) {
+pub(crate) fn prepare_for_apply(workload: &Workload, before: &Value, after: &mut Value, report: &mut Report) {
     let is_live = is_live(before);
     if is_live {
         strip_server_fields(after);
@@ -31,7 +31,7 @@ pub(crate) fn prepare(workload: &Workload, before: &Value, after: &mut Value, re
             _ => {}
         }
         warn_of_helm(workload, after, report);
-        let is_injected = workload.template(before)["metadata"]["annotations"][ANNOTATION].is_string();
+        let is_injected = workload.template(before)["metadata"]["annotations"][RECORD_ANNOTATION].is_string();
         if is_injected && workload.kind != Kind::Job && !is_injection_applied(before) {
             report.warn(
                 "`kubectl apply` did not inject it, and would leave parts of the former candidate behind: use \
@@ -40,7 +40,7 @@ pub(crate) fn prepare(workload: &Workload, before: &Value, after: &mut Value, re
         }
     }
     if let Some(spec) = after.get_mut("spec") {
-        add_nulls(&before["spec"], spec, is_live && workload.kind != Kind::Job);
+        set_removed_fields_to_null(&before["spec"], spec, is_live && workload.kind != Kind::Job);
     }
 }
 
@@ -51,13 +51,13 @@ pub(crate) fn is_live(object: &Value) -> bool {
 /// Whether the injection was deployed by `kubectl apply`. Only then can `apply` remove the injected fields.
 pub(crate) fn is_injection_applied(object: &Value) -> bool {
     let applied = &object["metadata"]["annotations"]["kubectl.kubernetes.io/last-applied-configuration"];
-    applied.as_str().is_some_and(|text| text.contains(ANNOTATION))
+    applied.as_str().is_some_and(|text| text.contains(RECORD_ANNOTATION))
 }
 
 /// Warns if Helm manages the injected workload. Helm 3 would merge the chart's probes with the candidate's
 /// probes, and Helm 4 refuses fields that kubectl has changed.
 fn warn_of_helm(workload: &Workload, object: &Value, report: &mut Report) {
-    let is_injected = workload.template(object)["metadata"]["annotations"][ANNOTATION].is_string();
+    let is_injected = workload.template(object)["metadata"]["annotations"][RECORD_ANNOTATION].is_string();
     if is_injected && object["metadata"]["annotations"]["meta.helm.sh/release-name"].is_string() {
         report.warn(
             "Helm manages it, and after `kubectl apply` the next `helm upgrade` fails or breaks its pods. Make inject \
@@ -83,10 +83,10 @@ fn prepare_job_for_recreation(workload: &Workload, job: &mut Value, report: &mut
     if job["spec"]["manualSelector"] == true {
         return;
     }
-    if let Ok(spec) = fields::mapping(job, &["spec"]) {
+    if let Ok(spec) = fields::ensure_mapping_at(job, &["spec"]) {
         spec.remove("selector");
     }
-    if let Ok(metadata) = fields::mapping(job, &["metadata"]) {
+    if let Ok(metadata) = fields::ensure_mapping_at(job, &["metadata"]) {
         fields::remove_named(metadata, "labels", &GENERATED_JOB_LABELS);
     }
     if let Ok(metadata) = workload.template_mapping_mut(job, &["metadata"]) {
@@ -98,7 +98,7 @@ fn prepare_job_for_recreation(workload: &Workload, job: &mut Value, report: &mut
 /// switch to it.
 fn keep_pod_management_policy(workload: &Workload, before: &Value, after: &mut Value, report: &mut Report) {
     let is_parallel = |object: &Value| object["spec"]["podManagementPolicy"] == "Parallel";
-    match (is_parallel(before), is_parallel(after), fields::mapping(after, &["spec"])) {
+    match (is_parallel(before), is_parallel(after), fields::ensure_mapping_at(after, &["spec"])) {
         (true, false, Ok(spec)) => {
             spec.insert("podManagementPolicy".into(), "Parallel".into());
             report.change("podManagementPolicy stays Parallel, because Kubernetes does not let it change");
@@ -114,7 +114,7 @@ fn keep_pod_management_policy(workload: &Workload, before: &Value, after: &mut V
 
 /// Adds an explicit null for each field that `before` has and `after` lacks. Without `is_for_all`, only
 /// restores the nulls that an earlier run wrote into `before`.
-fn add_nulls(before: &Value, after: &mut Value, is_for_all: bool) {
+fn set_removed_fields_to_null(before: &Value, after: &mut Value, is_for_all: bool) {
     let (Some(before), Some(after)) = (before.as_object(), after.as_object_mut()) else { return };
     for (key, former) in before {
         match after.get_mut(key) {
@@ -123,10 +123,10 @@ fn add_nulls(before: &Value, after: &mut Value, is_for_all: bool) {
             Some(_) if key == "labels" || key == "annotations" => {}
             Some(Value::Array(containers)) if key == "containers" => {
                 for (former, container) in items(former).iter().zip(containers) {
-                    add_nulls(former, container, is_for_all);
+                    set_removed_fields_to_null(former, container, is_for_all);
                 }
             }
-            Some(inner) => add_nulls(former, inner, is_for_all),
+            Some(inner) => set_removed_fields_to_null(former, inner, is_for_all),
             None => {}
         }
     }

@@ -21,7 +21,7 @@ pub(crate) fn map_objects(
     text: &str,
     mut change: impl FnMut(&mut Value) -> Result<Vec<Value>, Error>,
 ) -> Result<String, Error> {
-    map(text, |document| visit_objects(document, &mut change))
+    map_documents(text, |document| visit_objects(document, &mut change))
 }
 
 fn visit_objects(
@@ -48,7 +48,7 @@ fn visit_objects(
 }
 
 /// Like [`map_objects`], but passes whole documents to `change`, without descending into lists.
-pub(crate) fn map(
+pub(crate) fn map_documents(
     text: &str,
     mut change: impl FnMut(&mut Value) -> Result<Vec<Value>, Error>,
 ) -> Result<String, Error> {
@@ -89,8 +89,9 @@ pub(crate) fn map(
                 None => source.to_owned(),
             };
             let line_end = if following.is_empty() || own.ends_with('\n') { "" } else { "\n" };
-            let following =
-                following.iter().map(|document| ["---\n", &write::block(document, None, 0), "\n"].concat());
+            let following = following
+                .iter()
+                .map(|document| ["---\n", &write::block_yaml(document, None, 0), "\n"].concat());
             replace(
                 range,
                 &(own + &with_line_ends_of(source, &(line_end.to_owned() + &following.collect::<String>()))),
@@ -106,7 +107,7 @@ pub(crate) fn map(
 
 /// A value as YAML for a message.
 pub(crate) fn one_line(value: &Value) -> String {
-    write::flow(value, None)
+    write::flow_yaml(value, None)
 }
 
 /// Parses one JSON value, or several in a row as `jq` prints them, with their byte ranges. `None` if the text
@@ -158,7 +159,7 @@ fn rewrite_document(source: &str, node: &Node, old: &Value, new: &Value) -> Stri
             |line: &&str| line.starts_with('#') || line.starts_with("---") || line.trim().is_empty();
         let above = source.split_inclusive('\n').take_while(is_above);
         let above: String = above.map(|line| if line.starts_with("--- ") { "---\n" } else { line }).collect();
-        above + &with_line_ends_of(source, &(write::block(new, Some(node), 0) + "\n"))
+        above + &with_line_ends_of(source, &(write::block_yaml(new, Some(node), 0) + "\n"))
     })
 }
 

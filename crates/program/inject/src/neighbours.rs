@@ -4,18 +4,18 @@
 use serde_json::{Value, json};
 
 use crate::fields::{self, items};
-use crate::record::ANNOTATION;
+use crate::record::RECORD_ANNOTATION;
 use crate::workload::Workload;
 use crate::{Error, PodGroup, manifests};
 
-const AUTOSCALER: &str = "HorizontalPodAutoscaler";
+const AUTOSCALER_KIND: &str = "HorizontalPodAutoscaler";
 
 /// The Services, monitors, volume claims, network policies and autoscalers of an input, or of a namespace.
 #[derive(Debug, Default)]
 pub struct Neighbours {
-    /// The objects, each reduced by [`Self::outline`].
-    pub outlines: Vec<Value>,
-    /// Whether `outlines` is known to contain every Service of the namespace.
+    /// The objects, each reduced by [`Self::trim_object`].
+    pub trimmed_objects: Vec<Value>,
+    /// Whether `trimmed_objects` is known to contain every Service of the namespace.
     pub has_all_services: bool,
     /// The workloads of an input that this run leaves alone, so that `--traffic leader` would not reach their pods.
     pub workloads: Vec<PodGroup>,
@@ -31,7 +31,7 @@ impl Neighbours {
         ("monitoring.coreos.com", "v1", "PodMonitor"),
         ("monitoring.coreos.com", "v1", "ServiceMonitor"),
         ("networking.k8s.io", "v1", "NetworkPolicy"),
-        ("autoscaling", "v2", AUTOSCALER),
+        ("autoscaling", "v2", AUTOSCALER_KIND),
     ];
 
     pub(crate) fn of(
@@ -40,7 +40,7 @@ impl Neighbours {
     ) -> Result<Self, Error> {
         let mut neighbours = Self::default();
         manifests::map_objects(manifests, |object| {
-            neighbours.outlines.extend(Self::outline(object));
+            neighbours.trimmed_objects.extend(Self::trim_object(object));
             let left_alone = Workload::of(object).filter(|workload| !is_injected(workload, object));
             neighbours.workloads.extend(left_alone.map(|workload| PodGroup::of(&workload, object)));
             Ok(Vec::new())
@@ -50,12 +50,12 @@ impl Neighbours {
 
     /// Reduces an object to the fields that the warnings need. Returns `None` for irrelevant kinds.
     #[must_use]
-    pub fn outline(object: &Value) -> Option<Value> {
+    pub fn trim_object(object: &Value) -> Option<Value> {
         let kind = kind(object)?;
         let metadata = &object["metadata"];
         let metadata = json!({
             "name": metadata["name"], "namespace": metadata["namespace"], "labels": metadata["labels"],
-            "annotations": {ANNOTATION: metadata["annotations"][ANNOTATION]},
+            "annotations": {RECORD_ANNOTATION: metadata["annotations"][RECORD_ANNOTATION]},
         });
         Some(
             json!({"kind": kind, "metadata": metadata, "spec": object["spec"], "immutable": object["immutable"]}),
@@ -63,7 +63,7 @@ impl Neighbours {
     }
 
     fn of_kind(&self, kind: &'static str) -> impl Iterator<Item = &Value> {
-        self.outlines.iter().filter(move |object| object["kind"] == kind)
+        self.trimmed_objects.iter().filter(move |object| object["kind"] == kind)
     }
 
     /// The Services that select the workload's pods, ignoring any leader label that an injection has added to
@@ -80,20 +80,22 @@ impl Neighbours {
     }
 
     /// The network policies that select the pods of a template.
-    pub(crate) fn policies(&self, workload: &Workload, template: &Value) -> Vec<&Value> {
+    pub(crate) fn network_policies(&self, workload: &Workload, template: &Value) -> Vec<&Value> {
         let policies = self.of_kind("NetworkPolicy").filter(|policy| may_share_namespace(workload, policy));
         policies
-            .filter(|policy| matches(&policy["spec"]["podSelector"], &template["metadata"]["labels"]))
+            .filter(|policy| {
+                selector_matches(&policy["spec"]["podSelector"], &template["metadata"]["labels"])
+            })
             .collect()
     }
 
-    pub(crate) fn named(&self, kind: &'static str, name: &str, workload: &Workload) -> Option<&Value> {
+    pub(crate) fn find_by_name(&self, kind: &'static str, name: &str, workload: &Workload) -> Option<&Value> {
         self.of_kind(kind)
             .find(|one| fields::name(&one["metadata"]) == name && may_share_namespace(workload, one))
     }
 
     pub(crate) fn autoscaler(&self, workload: &Workload) -> Option<&Value> {
-        self.of_kind(AUTOSCALER).find(|autoscaler| {
+        self.of_kind(AUTOSCALER_KIND).find(|autoscaler| {
             let target = &autoscaler["spec"]["scaleTargetRef"];
             let called = format!("{}/{}", target["kind"].as_str().unwrap_or_default(), fields::name(target));
             workload.matches_name(&called) && may_share_namespace(workload, autoscaler)
@@ -127,7 +129,7 @@ pub(crate) fn selects(
     labels: &Value,
     ignored: &[Option<&str>],
 ) -> bool {
-    let added = service["metadata"]["annotations"][ANNOTATION].as_str();
+    let added = service["metadata"]["annotations"][RECORD_ANNOTATION].as_str();
     // Ignore revision labels in the selector: controllers add them to pods, so the template lacks them.
     let is_of_revision = |key: &str| key.ends_with("pod-template-hash");
     let counts = |key: &str| added != Some(key) && !ignored.contains(&Some(key)) && !is_of_revision(key);
@@ -154,7 +156,7 @@ pub(crate) fn namespaces_may_match(namespace: Option<&str>, other: Option<&str>)
 
 /// Whether labels match a selector with `matchLabels` and `matchExpressions`. An empty selector matches all
 /// labels.
-pub(crate) fn matches(selector: &Value, labels: &Value) -> bool {
+pub(crate) fn selector_matches(selector: &Value, labels: &Value) -> bool {
     let holds = |expression: &Value| {
         let value = &labels[expression["key"].as_str().unwrap_or_default()];
         let is_listed = items(&expression["values"]).contains(value);

@@ -10,7 +10,7 @@ use crate::fields::{self, items};
 use crate::handlers::{self, Options};
 use crate::{Report, Settings};
 
-pub(crate) const FLAG: &str = "--other-container-probe";
+pub(crate) const OTHER_PROBE_FLAG: &str = "--other-container-probe";
 
 /// The probes in order of preference: the best indicator of the pod's readiness comes first.
 const PROBES: [&str; 3] = ["readinessProbe", "startupProbe", "livenessProbe"];
@@ -19,8 +19,8 @@ const NETWORK_ACTIONS: [&str; 3] = ["httpGet", "tcpSocket", "grpc"];
 
 /// Returns an option for each other container that has a usable probe, and warns of containers without such a
 /// probe.
-pub(crate) fn probes(pod: &Value, work: &Value, settings: &Settings, report: &mut Report) -> Options {
-    if settings.has_option(FLAG) {
+pub(crate) fn probe_options(pod: &Value, work: &Value, settings: &Settings, report: &mut Report) -> Options {
+    if settings.has_option(OTHER_PROBE_FLAG) {
         return Options::new();
     }
     let sidecars =
@@ -35,7 +35,7 @@ pub(crate) fn probes(pod: &Value, work: &Value, settings: &Settings, report: &mu
             for warning in warnings {
                 report.warn(format!("in a trial, the {key} of container {name} {warning}"));
             }
-            options.push((FLAG, json));
+            options.push((OTHER_PROBE_FLAG, json));
         } else {
             report.warn(format!(
                 "a trial cannot see whether container {name} runs: a release that breaks only this container still takes over the work. \
@@ -50,7 +50,7 @@ fn usable_probe(container: &Value, settings: &Settings) -> Option<(&'static str,
     PROBES.into_iter().find_map(|key| {
         let probe = container.get(key).filter(|probe| uses_network(probe))?;
         let (json, warnings) = handlers::handler_json(key, probe, container, settings).ok()?;
-        (settings.validate_handler)(FLAG, &json).ok().map(|()| (key, json, warnings))
+        (settings.validate_handler)(OTHER_PROBE_FLAG, &json).ok().map(|()| (key, json, warnings))
     })
 }
 

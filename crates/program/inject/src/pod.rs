@@ -8,11 +8,11 @@ mod owner;
 
 use serde_json::{Value, json};
 
-use crate::candidate::{self, NAME};
+use crate::candidate::{self, CONTAINER_AND_PORT_NAME};
 use crate::fields::{self, items};
 use crate::own_wrapper::is_exec;
-use crate::record::{ANNOTATION, InjectionRecord};
-use crate::standbys::{Standbys, Tool};
+use crate::record::{InjectionRecord, RECORD_ANNOTATION};
+use crate::standbys::{InjectionTool, Standbys};
 use crate::workload::{Kind, Workload};
 use crate::{ImageConfig, Mode, Neighbours, PodGroup, Readiness, Report, Settings, rollout};
 pub use owner::Owner;
@@ -25,10 +25,11 @@ pub fn has_candidate(pod: &Value) -> bool {
     let runs_candidate = |container: &Value| {
         let line = items(&container["command"]).iter().chain(items(&container["args"]));
         let words: Vec<&str> = line.filter_map(Value::as_str).flat_map(|word| word.split(' ')).collect();
-        fields::name(container) == NAME || words.windows(2).any(is_exec)
+        fields::name(container) == CONTAINER_AND_PORT_NAME || words.windows(2).any(is_exec)
     };
-    let is_sidecar =
-        |container: &Value| fields::name(container) == NAME && container["restartPolicy"] == "Always";
+    let is_sidecar = |container: &Value| {
+        fields::name(container) == CONTAINER_AND_PORT_NAME && container["restartPolicy"] == "Always"
+    };
     items(&pod["spec"]["containers"]).iter().any(runs_candidate)
         || items(&pod["spec"]["initContainers"]).iter().any(is_sidecar)
 }
@@ -37,7 +38,7 @@ pub fn has_candidate(pod: &Value) -> bool {
 #[must_use]
 pub fn recorded_image(pod: &Value) -> Option<(String, ImageConfig)> {
     let record: InjectionRecord =
-        serde_json::from_str(pod["metadata"]["annotations"][ANNOTATION].as_str()?).ok()?;
+        serde_json::from_str(pod["metadata"]["annotations"][RECORD_ANNOTATION].as_str()?).ok()?;
     record.image.map(|image| (image.name, image.config))
 }
 
@@ -46,7 +47,7 @@ pub struct Pod<'a> {
     original: &'a Value,
     workload: Workload,
     /// A workload with the pod as its template.
-    stand_in: Value,
+    synthetic_workload: Value,
     settings: Settings,
 }
 
@@ -95,33 +96,37 @@ impl<'a> Pod<'a> {
             owners.get(1).map(|rollout| ("strategy".to_owned(), rollout["spec"]["strategy"].clone())),
         );
         spec.insert("template".into(), json!({"metadata": pod["metadata"], "spec": pod["spec"]}));
-        let mut stand_in = match workload.kind {
+        let mut synthetic_workload = match workload.kind {
             Kind::CronJob => json!({"spec": {"jobTemplate": {"spec": spec}}}),
             _ => json!({"spec": spec}),
         };
         // Undo what is left of an earlier `quorate inject`. Applying the original manifest may have restored only
         // the command.
         if let Some(record) =
-            InjectionRecord::undo(&workload, &mut stand_in)?.filter(|record| !record.is_agent())
+            InjectionRecord::undo(&workload, &mut synthetic_workload)?.filter(|record| !record.is_agent())
         {
             let work =
                 items(&pod["spec"]["containers"]).iter().find(|work| fields::name(work) == record.container);
             let command = work.map(|work| work["command"].clone()).unwrap_or_default();
-            fields::replace(workload.container(&mut stand_in, &record.container)?, "command", command);
+            fields::replace(
+                workload.container(&mut synthetic_workload, &record.container)?,
+                "command",
+                command,
+            );
         }
-        Ok(Self { original: pod, workload, stand_in, settings })
+        Ok(Self { original: pod, workload, synthetic_workload, settings })
     }
 
     /// The image whose configuration [`Self::inject`] needs.
     #[must_use]
     pub fn needed_image(&self) -> Option<String> {
-        candidate::needed_image(self.workload.template(&self.stand_in), &self.settings)
+        candidate::needed_image(self.workload.template(&self.synthetic_workload), &self.settings)
     }
 
     /// Whether a Service selects the pod. Only then does [`Self::inject`] need the other pods.
     #[must_use]
     pub fn has_service(&self, neighbours: &Neighbours) -> bool {
-        !neighbours.services(&self.workload, &self.stand_in).is_empty()
+        !neighbours.services(&self.workload, &self.synthetic_workload).is_empty()
     }
 
     /// Adds the candidate. `image` is the result of reading [`Self::needed_image`] from the registry.
@@ -138,28 +143,24 @@ impl<'a> Pod<'a> {
     ) -> Result<InjectedPod, String> {
         let images = self.needed_image().zip(image);
         self.settings.images.extend(images);
-        let Self { original, workload, mut stand_in, settings } = self;
+        let Self { original, workload, mut synthetic_workload, settings } = self;
         let mut report = Report::new(&workload);
-        let record = candidate::add(&workload, &mut stand_in, &settings, &mut report)?;
+        let record = candidate::add(&workload, &mut synthetic_workload, &settings, &mut report)?;
         let is_used = |name: &&String| **name == record.container || record.clients.contains(name);
         if let Some(name) = settings.containers.iter().find(|name| !is_used(name)) {
             return Err(format!("--container names {name}, and the pod has no such container"));
         }
         if settings.readiness == Readiness::Leader {
-            rollout::warn_of_needed_strategy(&workload, &stand_in["spec"], &settings, &mut report);
+            rollout::warn_of_needed_strategy(&workload, &synthetic_workload["spec"], &settings, &mut report);
         }
-        record.store(&workload, &mut stand_in)?;
-        let services = &neighbours.services(&workload, &stand_in);
-        Standbys { workload: &workload, object: &stand_in, record: &record, neighbours, services }.advise(
-            &settings,
-            Tool::Injector,
-            other_pods,
-            &mut report,
-        );
+        record.store(&workload, &mut synthetic_workload)?;
+        let services = &neighbours.services(&workload, &synthetic_workload);
+        Standbys { workload: &workload, object: &synthetic_workload, record: &record, neighbours, services }
+            .advise(&settings, InjectionTool::Injector, other_pods, &mut report);
 
         let mut pod = original.clone();
         for key in ["metadata", "spec"] {
-            pod[key] = workload.template(&stand_in)[key].clone();
+            pod[key] = workload.template(&synthetic_workload)[key].clone();
         }
         let election = (!record.is_agent()).then_some(record.election);
         Ok(InjectedPod { pod, election, warnings: report.into_warnings() })

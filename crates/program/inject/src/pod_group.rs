@@ -5,8 +5,8 @@
 
 use serde_json::Value;
 
-use crate::candidate::leader_label::LEADER;
-use crate::record::{ANNOTATION, InjectionRecord};
+use crate::candidate::leader_label::LEADER_LABEL_VALUE;
+use crate::record::{InjectionRecord, RECORD_ANNOTATION};
 use crate::workload::Workload;
 use crate::{fields, neighbours};
 
@@ -66,7 +66,7 @@ impl PodGroup {
         let (kind, name) = above
             .or(owner["kind"].as_str().zip(owner["name"].as_str()))
             .unwrap_or(("pod", fields::name(metadata)));
-        let record = metadata["annotations"][ANNOTATION].as_str();
+        let record = metadata["annotations"][RECORD_ANNOTATION].as_str();
         Self {
             workload: format!("{}/{name}", kind.to_lowercase()),
             labels: metadata["labels"].clone(),
@@ -79,7 +79,11 @@ impl PodGroup {
 
 /// A warning with cause and remedy, if the Service must keep selecting all its pods. `key` is the key of the
 /// leader label.
-pub(crate) fn warning_against_narrowing(service: &Value, key: &str, groups: &[PodGroup]) -> Option<String> {
+pub(crate) fn leader_only_selector_warning(
+    service: &Value,
+    key: &str,
+    groups: &[PodGroup],
+) -> Option<String> {
     let name = &service["metadata"]["name"];
     let mut selected = groups.iter().filter(|group| {
         neighbours::selects(
@@ -109,7 +113,7 @@ pub(crate) fn warning_against_narrowing(service: &Value, key: &str, groups: &[Po
     };
     Some(format!(
         "{} stays as it is, and routes to standbys, too, because {why}. For the leader, add a Service whose selector also \
-         has {key}: {LEADER}",
+         has {key}: {LEADER_LABEL_VALUE}",
         neighbours::kind_and_name(service)
     ))
 }

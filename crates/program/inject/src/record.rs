@@ -7,14 +7,14 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::candidate::{NAME, PROGRAM, RELEASE_LABEL, agent, capabilities, pod};
+use crate::candidate::{CONTAINER_AND_PORT_NAME, PROGRAM_PATH, RELEASE_LABEL, agent, capabilities, pod};
 use crate::fields::{self, Object};
 use crate::image::RecordedImage;
 use crate::rollout;
-use crate::termination::CANDIDATE_SIGNAL;
+use crate::termination::CANDIDATE_STOP_SIGNAL;
 use crate::workload::Workload;
 
-pub(crate) const ANNOTATION: &str = "quorate.dev/injected";
+pub(crate) const RECORD_ANNOTATION: &str = "quorate.dev/injected";
 
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -69,15 +69,15 @@ impl InjectionRecord {
         let text = serde_json::to_string(self).map_err(|error| error.to_string())?;
         workload
             .template_mapping_mut(object, &["metadata", "annotations"])?
-            .insert(ANNOTATION.into(), text.into());
+            .insert(RECORD_ANNOTATION.into(), text.into());
         Ok(())
     }
 
     /// The record of the workload's injection, if there was one.
     pub(crate) fn of(workload: &Workload, object: &Value) -> Result<Option<Self>, String> {
-        let text = workload.template(object)["metadata"]["annotations"][ANNOTATION].as_str();
+        let text = workload.template(object)["metadata"]["annotations"][RECORD_ANNOTATION].as_str();
         text.map(serde_json::from_str).transpose().map_err(|_| {
-            format!("the annotation {ANNOTATION} was changed, so the injection cannot be undone: start from the original manifest")
+            format!("the annotation {RECORD_ANNOTATION} was changed, so the injection cannot be undone: start from the original manifest")
         })
     }
 
@@ -87,11 +87,11 @@ impl InjectionRecord {
         if record.is_agent() {
             agent::remove_from_clients(workload.template_mapping_mut(object, &["spec"])?);
         } else {
-            record.restore_work(workload.container(object, &record.container)?);
+            record.restore_work_container(workload.container(object, &record.container)?);
         }
 
         let spec = workload.template_mapping_mut(object, &["spec"])?;
-        fields::remove_named(spec, "initContainers", &[NAME]);
+        fields::remove_named(spec, "initContainers", &[CONTAINER_AND_PORT_NAME]);
         fields::remove_named(spec, "volumes", &record.volumes);
         fields::remove_named(spec, "imagePullSecrets", &record.pull_secrets);
         let metadata = workload.template_mapping_mut(object, &["metadata"])?;
@@ -99,11 +99,11 @@ impl InjectionRecord {
             pod::undo_allow_eviction(metadata);
         }
         fields::remove_named(metadata, "labels", &[RELEASE_LABEL]);
-        fields::remove_named(metadata, "annotations", &[ANNOTATION]);
+        fields::remove_named(metadata, "annotations", &[RECORD_ANNOTATION]);
         if metadata.is_empty() {
             workload.template_mapping_mut(object, &[])?.remove("metadata");
         }
-        restore(fields::mapping(object, &["spec"])?, &record.former_spec);
+        restore(fields::ensure_mapping_at(object, &["spec"])?, &record.former_spec);
         rollout::remove_annotation(object);
         Ok(Some(record))
     }
@@ -112,10 +112,10 @@ impl InjectionRecord {
         !self.clients.is_empty()
     }
 
-    fn restore_work(&self, container: &mut Object) {
+    fn restore_work_container(&self, container: &mut Object) {
         let mut former = self.former_container.clone();
         if let Some(Value::Array(command)) = container.get_mut("command") {
-            let is_wrapped = command.first().is_some_and(|program| program == PROGRAM);
+            let is_wrapped = command.first().is_some_and(|program| program == PROGRAM_PATH);
             let end = if is_wrapped { command.iter().position(|word| word == "--") } else { None };
             command.drain(..end.map_or(0, |end| end + 1));
             // Keep a command that the user has set since the injection, instead of falling back to the
@@ -125,10 +125,10 @@ impl InjectionRecord {
             }
         }
         fields::remove_named(container, "env", &self.env);
-        fields::remove_named(container, "ports", &[NAME]);
+        fields::remove_named(container, "ports", &[CONTAINER_AND_PORT_NAME]);
         fields::remove_named(container, "volumeMounts", &self.volumes);
         if self.has_added_kill {
-            capabilities::remove_kill(container);
+            capabilities::remove_kill_capability(container);
         }
         restore(container, &former);
         self.restore_lifecycle(container);
@@ -151,7 +151,7 @@ impl InjectionRecord {
     fn restore_lifecycle(&self, container: &mut Object) {
         for (key, former) in &self.former_lifecycle {
             let lifecycle = container.entry("lifecycle").or_insert(Value::Null);
-            let is_untouched = lifecycle[key].is_null() || lifecycle[key] == CANDIDATE_SIGNAL;
+            let is_untouched = lifecycle[key].is_null() || lifecycle[key] == CANDIDATE_STOP_SIGNAL;
             if is_untouched && (lifecycle.is_null() || lifecycle.is_object()) {
                 lifecycle[key] = former.clone();
             }

@@ -11,7 +11,7 @@ use crate::record::InjectionRecord;
 use crate::workload::Workload;
 use crate::{Report, Settings, fields};
 
-const KEY: &str = "replicas";
+const REPLICAS_KEY: &str = "replicas";
 /// The workload annotation that marks an injection at 0 replicas. It is not part of the [`InjectionRecord`], because the pod
 /// templates written for released Quorate versions must stay the same.
 const INJECTED_AT_ZERO_ANNOTATION: &str = "quorate.dev/injected-from-zero";
@@ -27,20 +27,24 @@ pub(crate) fn set(
     record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Result<(), String> {
-    let current = &before["spec"][KEY];
+    let current = &before["spec"][REPLICAS_KEY];
     let desired = applicable_replicas(workload, settings.replicas, report);
-    let mut original = former.and_then(|former| former.former_spec.get(KEY));
+    let mut original = former.and_then(|former| former.former_spec.get(REPLICAS_KEY));
     if let Some(desired) = desired.as_ref().filter(|desired| *desired != current) {
-        report.change(format!("{KEY}: {desired}"));
+        report.change(format!("{REPLICAS_KEY}: {desired}"));
         original = original.or((*current != 0).then_some(current));
     }
     if desired.is_some() || original.is_some() {
-        fields::replace(fields::mapping(object, &["spec"])?, KEY, desired.unwrap_or_else(|| current.clone()));
+        fields::replace(
+            fields::ensure_mapping_at(object, &["spec"])?,
+            REPLICAS_KEY,
+            desired.unwrap_or_else(|| current.clone()),
+        );
     }
-    record.former_spec.extend(original.map(|original| (KEY.to_owned(), original.clone())));
+    record.former_spec.extend(original.map(|original| (REPLICAS_KEY.to_owned(), original.clone())));
 
     if *current == 0 && original.is_none() && !record.is_agent() {
-        fields::mapping(object, &["metadata", "annotations"])?
+        fields::ensure_mapping_at(object, &["metadata", "annotations"])?
             .insert(INJECTED_AT_ZERO_ANNOTATION.into(), "true".into());
         if former.is_none() && replica_count(object) > 1 {
             report.note(format!(
@@ -72,15 +76,17 @@ pub(crate) fn finish_removal(
 ) {
     remove_annotation(object);
     if let Some(desired) = applicable_replicas(workload, desired, report) {
-        report.change(format!("{KEY}: {desired}"));
-        object["spec"][KEY] = desired;
+        report.change(format!("{REPLICAS_KEY}: {desired}"));
+        object["spec"][REPLICAS_KEY] = desired;
     } else if replica_count(before) == 0 {
-        object["spec"][KEY] = 0.into();
+        object["spec"][REPLICAS_KEY] = 0.into();
     } else if was_injected_at_zero_replicas(before) {
-        report.change(format!("{KEY}: 1, because it was injected at 0; --replicas sets another number"));
-        object["spec"][KEY] = 1.into();
+        report.change(format!(
+            "{REPLICAS_KEY}: 1, because it was injected at 0; --replicas sets another number"
+        ));
+        object["spec"][REPLICAS_KEY] = 1.into();
     } else if replica_count(object) != replica_count(before) {
-        report.change(format!("{KEY}: {}, as before --replicas", replica_count(object)));
+        report.change(format!("{REPLICAS_KEY}: {}, as before --replicas", replica_count(object)));
     }
 }
 
@@ -109,7 +115,7 @@ pub(crate) fn warn_of_parallel_work(
     );
     match replica_count(object) {
         0 => report.note("it stays at 0 replicas, and each pod that you start will work"),
-        1 if is_stopped(before) || object["spec"]["strategy"]["type"] == "Recreate" => {}
+        1 if is_fully_scaled_down(before) || object["spec"]["strategy"]["type"] == "Recreate" => {}
         1 => {
             report.warn(format!(
                 "during this rollout the new pod may work at the same time as the old leader: {remedy}"
@@ -126,12 +132,12 @@ pub(crate) fn warn_of_parallel_work(
 }
 
 /// Whether the workload is scaled to 0, and its status shows no pods.
-pub(crate) fn is_stopped(object: &Value) -> bool {
-    replica_count(object) == 0 && object["status"][KEY].as_u64().unwrap_or(0) == 0
+pub(crate) fn is_fully_scaled_down(object: &Value) -> bool {
+    replica_count(object) == 0 && object["status"][REPLICAS_KEY].as_u64().unwrap_or(0) == 0
 }
 
 fn replica_count(object: &Value) -> u64 {
-    object["spec"][KEY].as_u64().unwrap_or(1)
+    object["spec"][REPLICAS_KEY].as_u64().unwrap_or(1)
 }
 
 /// The value of `--replicas`, if this kind of workload has replicas.

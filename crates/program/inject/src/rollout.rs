@@ -8,7 +8,7 @@ use crate::workload::{Kind, Workload};
 use crate::{Mode, Readiness, Report, Settings, Wrapping, fields, live, replicas};
 
 /// The largest replica count for which `maxUnavailable: 99%` rounds down to all pods but one.
-const MAX_REPLICAS_FOR_ALL_BUT_ONE: u64 = 100;
+const MAX_REPLICAS_TO_KEEP_ONE_OLD_POD: u64 = 100;
 /// The annotation that makes Argo CD ignore the workload's health. With unready standbys it would show Progressing for ever.
 const IGNORE_HEALTH_ANNOTATION: &str = "argocd.argoproj.io/ignore-healthcheck";
 /// The annotation that shows that the injection added [`IGNORE_HEALTH_ANNOTATION`]. A field in the [`InjectionRecord`] would change the
@@ -50,7 +50,7 @@ pub(crate) fn allow_unready_pods(
                 "to roll out this and each later change, run `{}`",
                 delete_pods_command(workload, spec)
             ));
-            if settings.has_trials() {
+            if settings.has_rollout_trials() {
                 report.warn("that deletes the last good pod, too: first delete one standby, and see that its successor gets Ready");
             }
         }
@@ -65,14 +65,14 @@ pub(crate) fn allow_unready_pods(
          PodDisruptionBudget for these pods blocks drains. If that matters, give --traffic leader instead. \
          docs/reference/rollouts.md#check-a-rollout-in-a-pipeline has a check for pipelines",
     );
-    let spec = fields::mapping(object, &["spec"])?;
+    let spec = fields::ensure_mapping_at(object, &["spec"])?;
     for (key, value) in changes {
         record::replace(spec, key, value, &mut record.former_spec);
     }
     if settings.wrapping > Wrapping::Version03
         && object["metadata"]["annotations"][IGNORE_HEALTH_ANNOTATION].is_null()
     {
-        let annotations = fields::mapping(object, &["metadata", "annotations"])?;
+        let annotations = fields::ensure_mapping_at(object, &["metadata", "annotations"])?;
         annotations.insert(IGNORE_HEALTH_ANNOTATION.into(), "true".into());
         annotations.insert(IGNORE_HEALTH_MARKER_ANNOTATION.into(), IGNORE_HEALTH_ANNOTATION.into());
         report.change(format!(
@@ -122,7 +122,8 @@ pub(crate) fn warn_of_needed_strategy(
 /// Whether a rollout can keep the old leader until a new pod is Ready. Without trials no new pod would get
 /// Ready, and the rollout would hang.
 fn can_keep_old_leader(spec: &Value, settings: &Settings) -> bool {
-    settings.has_trials() && spec["replicas"].as_u64().unwrap_or(1) <= MAX_REPLICAS_FOR_ALL_BUT_ONE
+    settings.has_rollout_trials()
+        && spec["replicas"].as_u64().unwrap_or(1) <= MAX_REPLICAS_TO_KEEP_ONE_OLD_POD
 }
 
 fn deployment_strategy(spec: &Value, settings: &Settings, report: &mut Report) -> Value {
@@ -138,7 +139,7 @@ fn deployment_strategy(spec: &Value, settings: &Settings, report: &mut Report) -
 
 fn replace_all_strategy(former: &Value, surge: &Value, settings: &Settings, report: &mut Report) -> Value {
     report.change("a rollout replaces all pods at once (maxUnavailable: 100%)");
-    if settings.is_at_least_0_2() && former["rollingUpdate"]["maxUnavailable"] != "100%" {
+    if settings.is_format_at_least_0_2() && former["rollingUpdate"]["maxUnavailable"] != "100%" {
         report.warn(
             "a rollout now deletes the last good pod before a new one is Ready: after a broken release nothing works \
              until you roll back",
@@ -206,7 +207,7 @@ pub(crate) fn check_old_pods(
     let adds_old_pods = desired.is_some_and(|desired| desired > replicas);
     let remedy = match workload.kind {
         Kind::Job | Kind::Pod => return Ok(()),
-        _ if replicas::is_stopped(before) => {
+        _ if replicas::is_fully_scaled_down(before) => {
             report.note(
                 "it is scaled to 0. Terminating pods do not show here, so make sure that they are gone",
             );

@@ -165,7 +165,7 @@ impl Settings {
     /// Whether workloads other than Jobs get trials. There are no trials with a sidecar or `--promote`, where
     /// the work runs in every pod, or with `--acquire-timeout`, which makes the work a job.
     #[must_use]
-    pub fn has_trials(&self) -> bool {
+    pub fn has_rollout_trials(&self) -> bool {
         self.allows_trials
             && self.is_supervised()
             && !self.has_promote_option()
@@ -179,13 +179,13 @@ impl Settings {
     }
 
     /// Whether the manifests are newer than those of version 0.1.0.
-    pub(crate) fn is_at_least_0_2(&self) -> bool {
+    pub(crate) fn is_format_at_least_0_2(&self) -> bool {
         self.wrapping >= Wrapping::Version02
     }
 
     /// Whether the candidate starts the work, and may use the `exec` options that were added after Quorate 0.1.0.
     pub(crate) fn is_supervised(&self) -> bool {
-        self.mode == Mode::Exec && self.is_at_least_0_2()
+        self.mode == Mode::Exec && self.is_format_at_least_0_2()
     }
 
     pub(crate) fn has_promote_option(&self) -> bool {

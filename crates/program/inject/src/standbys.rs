@@ -7,8 +7,8 @@ mod volumes;
 
 use serde_json::Value;
 
-use crate::candidate::leader_label::{DEFAULT_KEY, LEADER};
-use crate::candidate::{NAME, PROGRAM};
+use crate::candidate::leader_label::{DEFAULT_LABEL_KEY, LEADER_LABEL_VALUE};
+use crate::candidate::{CONTAINER_AND_PORT_NAME, PROGRAM_PATH};
 use crate::fields::{self, items};
 use crate::neighbours::{self, Neighbours};
 use crate::pod_group::{self, PodGroup};
@@ -18,7 +18,7 @@ use crate::{Advice, Readiness, Report, Settings, replicas};
 
 /// The tool that has added the candidate, which determines the remedy in a warning.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Tool {
+pub(crate) enum InjectionTool {
     /// `quorate inject`, which can also change the workload, its Services and its monitors.
     InjectCommand {
         /// Whether the workload was read from a cluster, which may have Services that the input lacks.
@@ -44,7 +44,7 @@ impl Standbys<'_> {
     pub(crate) fn advise(
         &self,
         settings: &Settings,
-        tool: Tool,
+        tool: InjectionTool,
         groups: Option<&[PodGroup]>,
         report: &mut Report,
     ) {
@@ -64,7 +64,7 @@ impl Standbys<'_> {
             return;
         }
         // With --traffic leader, `quorate inject` itself adjusts the Services and monitors in its input.
-        let adjusts_services = self.record.leader_label.is_some() && tool != Tool::Injector;
+        let adjusts_services = self.record.leader_label.is_some() && tool != InjectionTool::Injector;
         if !adjusts_services && settings.readiness == Readiness::Candidate {
             self.warn_of_services(tool, groups, report);
         }
@@ -78,16 +78,17 @@ impl Standbys<'_> {
 
     /// Whether the work runs only in the leader's pod.
     pub(crate) fn are_idle(&self) -> bool {
-        let command = self.work().map_or(&[][..], |work| items(&work["command"]));
+        let command = self.work_container().map_or(&[][..], |work| items(&work["command"]));
         let mut options = command.iter().filter_map(Value::as_str).take_while(|word| *word != "--");
-        options.next() == Some(PROGRAM) && !options.any(|word| word.split('=').next() == Some("--promote"))
+        options.next() == Some(PROGRAM_PATH)
+            && !options.any(|word| word.split('=').next() == Some("--promote"))
     }
 
     fn template(&self) -> &Value {
         self.workload.template(self.object)
     }
 
-    fn work(&self) -> Option<&Value> {
+    fn work_container(&self) -> Option<&Value> {
         let mut containers = items(&self.template()["spec"]["containers"]).iter();
         containers.find(|container| fields::name(container) == self.record.container)
     }
@@ -104,10 +105,11 @@ impl Standbys<'_> {
     }
 
     fn is_candidates_port(&self, port: &Value) -> bool {
-        self.declared_port(port).is_some_and(|(_, declared)| fields::name(declared) == NAME)
+        self.declared_port(port)
+            .is_some_and(|(_, declared)| fields::name(declared) == CONTAINER_AND_PORT_NAME)
     }
 
-    fn warn_of_one_replica(&self, tool: Tool, report: &mut Report) {
+    fn warn_of_one_replica(&self, tool: InjectionTool, report: &mut Report) {
         if !self.workload.has_replicas() {
             return;
         }
@@ -120,17 +122,19 @@ impl Standbys<'_> {
             (Some(autoscaler), _) => {
                 format!("let {} keep at least 2 replicas", neighbours::kind_and_name(autoscaler))
             }
-            (None, Tool::Injector) => "give the workload 2 replicas".to_owned(),
-            (None, Tool::InjectCommand { .. }) if replicas::was_injected_at_zero_replicas(self.object) => {
+            (None, InjectionTool::Injector) => "give the workload 2 replicas".to_owned(),
+            (None, InjectionTool::InjectCommand { .. })
+                if replicas::was_injected_at_zero_replicas(self.object) =>
+            {
                 format!(
                     "once its pod works, run `kubectl scale {} --replicas 2`",
                     self.workload.kubectl_arguments()
                 )
             }
-            (None, Tool::InjectCommand { is_live: true }) => {
+            (None, InjectionTool::InjectCommand { is_live: true }) => {
                 "once all running pods have a candidate, give --replicas 2".to_owned()
             }
-            (None, Tool::InjectCommand { is_live: false }) => {
+            (None, InjectionTool::InjectCommand { is_live: false }) => {
                 report.advice.insert(Advice::TwoReplicas);
                 "give --replicas 2".to_owned()
             }
@@ -156,13 +160,13 @@ impl Standbys<'_> {
         groups.iter().filter(|group| !names.contains(&group.workload)).cloned().chain([own]).collect()
     }
 
-    fn warn_of_services(&self, tool: Tool, groups: Option<&[PodGroup]>, report: &mut Report) {
+    fn warn_of_services(&self, tool: InjectionTool, groups: Option<&[PodGroup]>, report: &mut Report) {
         let has_label = self.record.leader_label.is_some();
-        let key = self.record.leader_label.as_deref().unwrap_or(DEFAULT_KEY);
-        let remedy = if tool == Tool::Injector {
+        let key = self.record.leader_label.as_deref().unwrap_or(DEFAULT_LABEL_KEY);
+        let remedy = if tool == InjectionTool::Injector {
             let first = if has_label { "" } else { "give --traffic leader, and " };
             let caveat = if groups.is_some() { "" } else { ", unless it also selects other workloads" };
-            format!("{first}after the rollout add {key}: {LEADER} to its selector{caveat}")
+            format!("{first}after the rollout add {key}: {LEADER_LABEL_VALUE} to its selector{caveat}")
         } else {
             "give --traffic leader".to_owned()
         };
@@ -171,14 +175,15 @@ impl Standbys<'_> {
             !ports.is_empty() && ports.iter().all(|port| self.is_candidates_port(target_port(port)))
         };
         // Skip Services that already select the leader label, as Services that the injector reads from the cluster may.
-        let is_narrowed = |service: &Value| has_label && service["spec"]["selector"][key] == LEADER;
+        let is_narrowed =
+            |service: &Value| has_label && service["spec"]["selector"][key] == LEADER_LABEL_VALUE;
         let Self { services, .. } = self;
         for service in
             services.iter().filter(|service| !is_only_for_candidate(service) && !is_narrowed(service))
         {
             self.advise_leader_label(report);
             let groups = self.groups_after_rollout(groups.unwrap_or_default(), key);
-            report.warn(match pod_group::warning_against_narrowing(service, key, &groups) {
+            report.warn(match pod_group::leader_only_selector_warning(service, key, &groups) {
                 Some(warning) if has_label => warning,
                 Some(warning) => format!("{warning}, and give --traffic leader"),
                 None => format!(
@@ -191,10 +196,10 @@ impl Standbys<'_> {
             let text = format!(
                 "standbys are Ready, too. If a Service routes to these pods and only the leader serves, {remedy}"
             );
-            let has_ports = self
-                .work()
-                .is_some_and(|work| items(&work["ports"]).iter().any(|port| fields::name(port) != NAME));
-            if has_ports && tool != (Tool::InjectCommand { is_live: false }) {
+            let has_ports = self.work_container().is_some_and(|work| {
+                items(&work["ports"]).iter().any(|port| fields::name(port) != CONTAINER_AND_PORT_NAME)
+            });
+            if has_ports && tool != (InjectionTool::InjectCommand { is_live: false }) {
                 report.warn(text);
             } else {
                 report.note(text);

@@ -6,13 +6,13 @@ use crate::fields::{self, Object, items};
 use crate::record::InjectionRecord;
 use crate::{Mode, Report, Settings, image};
 
-pub(crate) const DRAIN_VARIABLE: &str = "QUORATE_TIMING_DRAIN_TIMEOUT";
+pub(crate) const DRAIN_TIMEOUT_VARIABLE: &str = "QUORATE_TIMING_DRAIN_TIMEOUT";
 /// The signal that stops a candidate cleanly.
-pub(crate) const CANDIDATE_SIGNAL: &str = "SIGTERM";
+pub(crate) const CANDIDATE_STOP_SIGNAL: &str = "SIGTERM";
 
 /// The part of the pod's grace period that is reserved for releasing the lease after the work had to be
 /// killed.
-const RELEASE_SECONDS: u64 = 2;
+const LEASE_RELEASE_SECONDS: u64 = 2;
 /// The largest `timing.drainTimeout`.
 const MAX_DRAIN_SECONDS: u64 = 3600;
 
@@ -21,16 +21,17 @@ pub(crate) fn drain_seconds(pod: &Value, work: &Value, settings: &Settings) -> u
     // With `--promote` the kubelet runs preStop before it signals the candidate, so the hook's sleep uses up part
     // of the grace period.
     let is_hook_first =
-        settings.mode == Mode::Exec && settings.is_at_least_0_2() && settings.has_promote_option();
-    let grace = grace_seconds(pod).saturating_sub(if is_hook_first { sleep_seconds(work) } else { 0 });
-    grace.saturating_sub(RELEASE_SECONDS).max(grace / 2).min(MAX_DRAIN_SECONDS)
+        settings.mode == Mode::Exec && settings.is_format_at_least_0_2() && settings.has_promote_option();
+    let grace =
+        grace_seconds(pod).saturating_sub(if is_hook_first { pre_stop_sleep_seconds(work) } else { 0 });
+    grace.saturating_sub(LEASE_RELEASE_SECONDS).max(grace / 2).min(MAX_DRAIN_SECONDS)
 }
 
 fn grace_seconds(pod: &Value) -> u64 {
     pod["terminationGracePeriodSeconds"].as_u64().unwrap_or(30)
 }
 
-fn sleep_seconds(work: &Value) -> u64 {
+fn pre_stop_sleep_seconds(work: &Value) -> u64 {
     work["lifecycle"]["preStop"]["sleep"]["seconds"].as_u64().unwrap_or(0)
 }
 
@@ -52,7 +53,7 @@ pub(crate) fn stop_signal(
         return signal_of_image(settings, record, report);
     };
     // Set stopSignal instead of removing it, or the candidate would get the image's STOPSIGNAL.
-    record.replace_in_lifecycle(container, "stopSignal", CANDIDATE_SIGNAL.into());
+    record.replace_in_lifecycle(container, "stopSignal", CANDIDATE_STOP_SIGNAL.into());
     if is_given {
         report.change("--stop-signal replaces its stopSignal");
         return None;
@@ -92,20 +93,20 @@ fn usable_signal(field: &str, signal: &str, report: &mut Report) -> Option<Strin
 pub(crate) fn warn_of_changes(pod: &Value, work: &Value, settings: &Settings, report: &mut Report) {
     let grace = grace_seconds(pod);
     let drain = drain_seconds(pod, work, settings);
-    if items(&work["env"]).iter().any(|variable| fields::name(variable) == DRAIN_VARIABLE) {
+    if items(&work["env"]).iter().any(|variable| fields::name(variable) == DRAIN_TIMEOUT_VARIABLE) {
         report.warn(format!(
-            "the container sets {DRAIN_VARIABLE}: keep it at or below {drain}s, or the kubelet may kill the candidate \
+            "the container sets {DRAIN_TIMEOUT_VARIABLE}: keep it at or below {drain}s, or the kubelet may kill the candidate \
              before it has released the lease (terminationGracePeriodSeconds is {grace})"
         ));
-    } else if grace > MAX_DRAIN_SECONDS + RELEASE_SECONDS && drain == MAX_DRAIN_SECONDS {
+    } else if grace > MAX_DRAIN_SECONDS + LEASE_RELEASE_SECONDS && drain == MAX_DRAIN_SECONDS {
         report.warn(format!(
             "terminationGracePeriodSeconds is {grace}, but the work gets at most an hour to stop"
         ));
-    } else if !settings.has_promote_option() && sleep_seconds(work) >= drain.max(1) {
+    } else if !settings.has_promote_option() && pre_stop_sleep_seconds(work) >= drain.max(1) {
         report.warn(format!(
             "the preStop hook sleeps for {} s, and hook and work together have {drain} s to stop: raise \
              terminationGracePeriodSeconds",
-            sleep_seconds(work)
+            pre_stop_sleep_seconds(work)
         ));
     }
     for key in ["startupProbe", "livenessProbe"] {

@@ -111,6 +111,6 @@ fn documents(text: &str) -> Vec<Value> {
         all.push(document.clone());
         Ok(Vec::new())
     };
-    manifests::map(text, keep).unwrap();
+    manifests::map_documents(text, keep).unwrap();
     all
 }

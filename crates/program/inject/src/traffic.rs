@@ -21,8 +21,8 @@ use crate::{Error, PodGroup, Report, live, manifests};
 pub(crate) struct RelatedObjects {
     backends: Vec<Backend>,
     /// Kinds, namespaces and names of the objects that an injection has added.
-    rights: Vec<rights::Identity>,
-    has_marked_object: bool,
+    rights: Vec<rights::RbacObjectId>,
+    has_previously_edited_object: bool,
 }
 
 /// A workload, with the facts needed to update its Services, monitors and RBAC objects.
@@ -66,8 +66,9 @@ impl RelatedObjects {
     }
 
     pub(crate) fn add_other_object(&mut self, object: &Value) {
-        self.rights.extend(rights::identity(object));
-        self.has_marked_object |= services::is_marked(object) || monitors::is_marked(object);
+        self.rights.extend(rights::rbac_object_id(object));
+        self.has_previously_edited_object |=
+            services::was_edited_by_inject(object) || monitors::was_edited_by_inject(object);
     }
 
     /// Updates the Services, monitors and RBAC objects in `text`. With `removes_all`, objects that an injection has
@@ -79,8 +80,12 @@ impl RelatedObjects {
         neighbours: &Neighbours,
         reports: &mut Vec<Report>,
     ) -> Result<String, Error> {
-        let has_label = |backend: &Backend| backend.label().is_some() || backend.former_label().is_some();
-        if !self.backends.iter().any(has_label) && self.rights.is_empty() && !self.has_marked_object {
+        let has_label =
+            |backend: &Backend| backend.leader_label().is_some() || backend.former_leader_label().is_some();
+        if !self.backends.iter().any(has_label)
+            && self.rights.is_empty()
+            && !self.has_previously_edited_object
+        {
             return Ok(text);
         }
         let selecting: Vec<_> = self
@@ -94,7 +99,7 @@ impl RelatedObjects {
         let text = manifests::map_objects(&text, |object| {
             if Workload::of(object).is_some() {
                 workloads += 1;
-                return Ok(rights::missing(&self.backends[workloads - 1], &self.rights));
+                return Ok(rights::missing_rbac_objects(&self.backends[workloads - 1], &self.rights));
             }
             services::update(object, &mut self.backends, &groups, removes_all, reports);
             monitors::update(object, &self.backends, &selecting, neighbours, removes_all, reports);
@@ -117,12 +122,12 @@ impl Backend {
     }
 
     /// The key of the leader label after this run's edit, if the workload uses that label.
-    fn label(&self) -> Option<&str> {
+    fn leader_label(&self) -> Option<&str> {
         self.record.as_ref()?.leader_label.as_deref()
     }
 
     /// The key of the leader label that the workload had in the input.
-    fn former_label(&self) -> Option<&str> {
+    fn former_leader_label(&self) -> Option<&str> {
         self.former_record.as_ref()?.leader_label.as_deref()
     }
 }

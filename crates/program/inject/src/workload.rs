@@ -5,7 +5,7 @@ use std::fmt;
 use serde_json::Value;
 
 use crate::fields::{self, Object, items};
-use crate::record::ANNOTATION;
+use crate::record::RECORD_ANNOTATION;
 
 /// The label or annotation by which a workload opts in to injection, or out of it.
 const INJECT_KEY: &str = "quorate.dev/inject";
@@ -104,7 +104,7 @@ impl Workload {
         self.namespace.as_ref().map(|namespace| format!(" -n {namespace}")).unwrap_or_default()
     }
 
-    fn path(&self) -> &'static [&'static str] {
+    fn template_path(&self) -> &'static [&'static str] {
         match self.kind {
             Kind::CronJob => &["spec", "jobTemplate", "spec", "template"],
             _ => &["spec", "template"],
@@ -112,7 +112,7 @@ impl Workload {
     }
 
     pub(crate) fn template<'a>(&self, object: &'a Value) -> &'a Value {
-        self.path().iter().fold(object, |at, key| &at[key])
+        self.template_path().iter().fold(object, |at, key| &at[key])
     }
 
     /// The mapping at `path` within the pod template, created if missing.
@@ -121,7 +121,7 @@ impl Workload {
         object: &'a mut Value,
         path: &[&str],
     ) -> Result<&'a mut Object, String> {
-        fields::mapping(object, &[self.path(), path].concat())
+        fields::ensure_mapping_at(object, &[self.template_path(), path].concat())
     }
 
     pub(crate) fn container<'a>(&self, object: &'a mut Value, name: &str) -> Result<&'a mut Object, String> {
@@ -146,7 +146,7 @@ impl Workload {
         };
         let mut all =
             ["initContainers", "containers"].into_iter().flat_map(|key| items(&template["spec"][key]));
-        (template["metadata"]["annotations"][ANNOTATION].is_null() && all.any(is_ours))
+        (template["metadata"]["annotations"][RECORD_ANNOTATION].is_null() && all.any(is_ours))
             .then_some("it runs a candidate or a voter already")
     }
 
@@ -154,7 +154,7 @@ impl Workload {
     pub(crate) fn exemption_reason(&self, object: &Value) -> Option<&'static str> {
         if items(&object["metadata"]["ownerReferences"]).iter().any(|owner| owner["controller"] == true) {
             Some("another object controls it; inject that one, or name this one with --only")
-        } else if !self.template(object)["metadata"]["annotations"][ANNOTATION].is_null() {
+        } else if !self.template(object)["metadata"]["annotations"][RECORD_ANNOTATION].is_null() {
             None
         } else if self.has_inject_setting(object, "annotations", "disabled") {
             Some("it has the annotation quorate.dev/inject: disabled")
@@ -185,7 +185,7 @@ impl Workload {
     }
 
     /// The reason to skip the workload, if it is a Rollout that takes its pod template from another workload.
-    pub(crate) fn borrowed_template_reason(&self, object: &Value) -> Option<String> {
+    pub(crate) fn workload_ref_skip_reason(&self, object: &Value) -> Option<String> {
         let other = &object["spec"]["workloadRef"];
         (self.kind == Kind::Rollout && other.is_object()).then(|| {
             let kind = other["kind"].as_str().unwrap_or("Deployment").to_lowercase();

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use quorate_inject::{ANNOTATION_PREFIX as PREFIX, RESERVED_ANNOTATIONS};
 
 /// The annotation in which the injector stores its warnings, for `kubectl describe pod`.
-pub(crate) const WARNINGS: &str = "quorate.dev/warnings";
+pub(crate) const WARNINGS_ANNOTATION: &str = "quorate.dev/warnings";
 
 #[derive(Clone, Copy)]
 enum ValueKind {

@@ -72,7 +72,7 @@ pub(crate) struct CertificateManager {
     secrets: Api<Secret>,
     webhooks: Api<MutatingWebhookConfiguration>,
     settings: CertificateSettings,
-    served: Arc<ServedCertificate>,
+    served_certificate: Arc<ServedCertificate>,
 }
 
 impl CertificateManager {
@@ -81,26 +81,27 @@ impl CertificateManager {
             secrets: Api::default_namespaced(api.client.clone()),
             webhooks: Api::all(api.client),
             settings,
-            served: Arc::default(),
+            served_certificate: Arc::default(),
         }
     }
 
     pub(crate) fn server_config(&self) -> ServerConfig {
-        ServerConfig::builder().with_no_client_auth().with_cert_resolver(self.served.clone())
+        ServerConfig::builder().with_no_client_auth().with_cert_resolver(self.served_certificate.clone())
     }
 
     /// Refreshes the certificate periodically, and never returns. After a failure the previous certificate
     /// stays in use.
     pub(crate) async fn run(&self) {
         let lifetime = self.settings.self_signing.as_ref().map(|signing| signing.lifetime);
-        let interval = lifetime.map_or(REFRESH_INTERVAL, rotation::max_interval).min(REFRESH_INTERVAL);
+        let interval =
+            lifetime.map_or(REFRESH_INTERVAL, rotation::max_refresh_interval).min(REFRESH_INTERVAL);
         let mut last_problem = None;
         loop {
             let problem = self.refresh().await.err().map(|error| format!("{error:#}"));
             if problem.is_some() && problem != last_problem {
                 tracing::warn!(problem, "the certificate cannot be refreshed; trying again");
             }
-            let is_settled = problem.is_none() && self.served.0.load().is_some();
+            let is_settled = problem.is_none() && self.served_certificate.0.load().is_some();
             tokio::time::sleep(if is_settled { interval } else { interval.min(RETRY_INTERVAL) }).await;
             last_problem = problem;
         }
@@ -129,8 +130,9 @@ impl CertificateManager {
         if certificates.renew(&signing.host, signing.lifetime, now)? {
             let data = json!({SELF_SIGNED_KEY: ByteString(serde_json::to_vec(&certificates)?)});
             let patch = json!({"metadata": {"resourceVersion": secret.resource_version()}, "data": data});
-            if !is_written(
-                api::send(self.secrets.patch(&self.settings.secret, &params(), &Patch::Merge(patch))).await,
+            if !was_written_without_conflict(
+                api::send(self.secrets.patch(&self.settings.secret, &patch_params(), &Patch::Merge(patch)))
+                    .await,
             )? {
                 return Ok(());
             }
@@ -161,7 +163,9 @@ impl CertificateManager {
         let patch =
             json!({"metadata": {"resourceVersion": configuration.resource_version()}, "webhooks": changes});
         let name = configuration.name_any();
-        is_written(api::send(self.webhooks.patch(&name, &params(), &Patch::Strategic(patch))).await)
+        was_written_without_conflict(
+            api::send(self.webhooks.patch(&name, &patch_params(), &Patch::Strategic(patch))).await,
+        )
     }
 
     async fn read_secret(&self) -> anyhow::Result<Secret> {
@@ -175,25 +179,31 @@ impl CertificateManager {
             || format!("the Secret {} needs a certificate and its key, in PEM", self.settings.secret);
         let chain: Option<Vec<_>> = CertificateDer::pem_slice_iter(chain).map(Result::ok).collect();
         let chain = chain.with_context(unreadable)?;
-        if self.served.0.load().as_ref().is_some_and(|served| served.cert == chain) {
+        if self
+            .served_certificate
+            .0
+            .load()
+            .as_ref()
+            .is_some_and(|served_certificate| served_certificate.cert == chain)
+        {
             return Ok(());
         }
         let key = PrivateKeyDer::from_pem_slice(key).ok().with_context(unreadable)?;
         let provider = rustls::crypto::ring::default_provider();
         let certified = CertifiedKey::from_der(chain, key, &provider).with_context(unreadable)?;
-        self.served.0.store(Some(Arc::new(certified)));
+        self.served_certificate.0.store(Some(Arc::new(certified)));
         tracing::info!(secret = self.settings.secret, "serving a new certificate");
         Ok(())
     }
 }
 
-fn params() -> PatchParams {
+fn patch_params() -> PatchParams {
     PatchParams { field_manager: Some(FIELD_MANAGER.into()), ..PatchParams::default() }
 }
 
 /// Whether a conditional write succeeded. `false` means that another replica wrote first; the next refresh
 /// reads its result.
-fn is_written<T>(response: Result<T, ApiError>) -> anyhow::Result<bool> {
+fn was_written_without_conflict<T>(response: Result<T, ApiError>) -> anyhow::Result<bool> {
     match response {
         Ok(_) => Ok(true),
         Err(ApiError { code: Some(409), .. }) => Ok(false),

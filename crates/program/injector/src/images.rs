@@ -22,7 +22,7 @@ use crate::namespace::Namespace;
 pub const REGISTRY_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The keys under which pull secrets store their credentials.
-const LOGIN_KEYS: [&str; 2] = [".dockerconfigjson", ".dockercfg"];
+const PULL_SECRET_DATA_KEYS: [&str; 2] = [".dockerconfigjson", ".dockercfg"];
 
 const COMMAND_REMEDY: &str =
     "the image's command, without the container's args, as the annotation quorate.dev/command";
@@ -125,7 +125,7 @@ impl ImageReader {
         let secrets = Api::<Secret>::namespaced(self.api.client.clone(), namespace);
         let secret = api::send(secrets.get(name)).await.map_err(|error| error.message)?;
         let data = secret.data.unwrap_or_default();
-        let logins = LOGIN_KEYS.into_iter().find_map(|key| data.get(key));
+        let logins = PULL_SECRET_DATA_KEYS.into_iter().find_map(|key| data.get(key));
         credentials.add_pull_secret(&logins.ok_or("it lacks the key .dockerconfigjson")?.0);
         Ok(())
     }

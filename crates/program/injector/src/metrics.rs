@@ -3,7 +3,7 @@
 use prometheus::{IntCounterVec, IntGaugeVec, Opts, Registry, TextEncoder};
 
 /// The label for a pod's namespace. Prometheus already sets `namespace` to the injector's own namespace.
-const NAMESPACE: &str = "pod_namespace";
+const NAMESPACE_LABEL: &str = "pod_namespace";
 
 #[derive(Clone, Copy)]
 pub(crate) enum Outcome {
@@ -43,11 +43,11 @@ impl Metrics {
             )?,
             pods_without_candidate: IntGaugeVec::new(
                 options("pods_without_candidate", "Labelled pods that run without a candidate"),
-                &[NAMESPACE, "workload"],
+                &[NAMESPACE_LABEL, "workload"],
             )?,
             pods_listed: IntGaugeVec::new(
                 options("pods_listed", "1 if the last listing of the labelled pods has succeeded"),
-                &[NAMESPACE],
+                &[NAMESPACE_LABEL],
             )?,
         };
         metrics.registry.register(Box::new(metrics.reviews.clone()))?;

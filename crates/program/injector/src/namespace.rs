@@ -72,7 +72,7 @@ impl Namespace {
         let list = async |kind| {
             let listed = tokio::time::timeout(
                 NEIGHBOURS_TIMEOUT,
-                self.list(kind, ListParams::default(), Neighbours::outline),
+                self.list(kind, ListParams::default(), Neighbours::trim_object),
             )
             .await;
             listed.ok()?.ok()
@@ -81,7 +81,7 @@ impl Namespace {
             let lists = join_all(Neighbours::KINDS.map(list)).await;
             let has_all_services = lists[0].is_some();
             Neighbours {
-                outlines: lists.into_iter().flatten().flatten().collect(),
+                trimmed_objects: lists.into_iter().flatten().flatten().collect(),
                 has_all_services,
                 workloads: Vec::new(),
                 release_namespace: Some(self.api.client.default_namespace().to_owned()),

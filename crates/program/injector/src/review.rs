@@ -78,7 +78,7 @@ impl Reviewer {
         // Also store the warnings in the pod. The API server shows them only to the pod's creator, which is
         // usually a controller.
         if !warnings.is_empty() {
-            pod["metadata"]["annotations"][annotations::WARNINGS] = warnings.join("\n").into();
+            pod["metadata"]["annotations"][annotations::WARNINGS_ANNOTATION] = warnings.join("\n").into();
         }
         let election = election.map(|name| name.replace("$(POD_NAMESPACE)", namespace));
         tracing::info!(
@@ -104,7 +104,7 @@ impl Reviewer {
         let settings = (self.parse_settings)(flags)?;
         let mut warnings = Vec::new();
         if settings.traffic == Traffic::Leader {
-            warnings.extend(self.check_account(&namespace.name, object));
+            warnings.extend(self.service_account_warning(&namespace.name, object));
         }
         let (owners, neighbours) = tokio::join!(read_owners(namespace, object), namespace.neighbours());
         let pod = Pod::new(object, &owners?, settings.clone())?;
@@ -125,7 +125,7 @@ impl Reviewer {
 
     /// A warning if the release does not let the pod's service account label pods. Not an error, because
     /// another binding may grant the rights.
-    fn check_account(&self, namespace: &str, pod: &Value) -> Option<String> {
+    fn service_account_warning(&self, namespace: &str, pod: &Value) -> Option<String> {
         let account =
             format!("{namespace}/{}", pod["spec"]["serviceAccountName"].as_str().unwrap_or("default"));
         (!self.traffic_accounts.contains(&account)).then(|| {

@@ -43,8 +43,8 @@ pub(super) struct Leases(Arc<Shared>);
 struct Shared {
     host: Host,
     campaigns: Arc<Campaigns>,
-    other_namespaces: Option<NamespaceConflictMonitor>,
-    table: Mutex<Table>,
+    namespace_monitor: Option<NamespaceConflictMonitor>,
+    table: Mutex<HeldLeaseTable>,
     chosen_ids: ClientChosenIds,
     limits: LeaseLimits,
     lease_permits: Arc<Semaphore>,
@@ -62,7 +62,7 @@ struct Shared {
 
 /// The leases that the agent still holds, by ID and by name.
 #[derive(Default)]
-struct Table {
+struct HeldLeaseTable {
     by_id: HashMap<LeaseId, Arc<HeldLease>>,
     by_name: HashMap<String, Arc<HeldLease>>,
 }
@@ -110,7 +110,7 @@ impl Leases {
             ttl: settings.timing.ttl,
             drain_timeout: settings.drain_timeout,
             planted,
-            other_namespaces: NamespaceConflictMonitor::new(&settings.candidate_info),
+            namespace_monitor: NamespaceConflictMonitor::new(&settings.candidate_info),
             host: Host::new(node, &voters, &key_prefix, settings, preference, lock_sink),
             campaigns: Campaigns::new(directory, tasks.clone(), Arc::clone(&lease_permits), shutdown.clone()),
             table: Mutex::default(),
@@ -132,7 +132,7 @@ impl Leases {
 
     /// Waits for a lease. `received_at` is the arrival time of the request. Dropping the future cancels the
     /// request.
-    pub(super) async fn take(
+    pub(super) async fn acquire(
         &self,
         lease_request: LeaseRequest,
         chosen: Option<LeaseId>,
@@ -140,7 +140,7 @@ impl Leases {
     ) -> Result<Grant, Refusal> {
         let Some(id) = chosen else {
             return self
-                .take_with_metrics(LeaseId::new().map_err(Refusal::internal)?, lease_request, received_at)
+                .acquire_with_metrics(LeaseId::new().map_err(Refusal::internal)?, lease_request, received_at)
                 .await;
         };
         let open = match self.0.chosen_ids.open(id) {
@@ -151,7 +151,7 @@ impl Leases {
                 ));
             }
         };
-        let taken = open.unless_deleted(self.take_with_metrics(id, lease_request, received_at)).await;
+        let taken = open.unless_deleted(self.acquire_with_metrics(id, lease_request, received_at)).await;
         taken.ok_or_else(|| Refusal::gone("this lease was deleted before it was granted"))?
     }
 
@@ -167,7 +167,7 @@ impl Leases {
         }
         held.delete();
         if !held.min_hold.is_active() {
-            held.released().await;
+            held.wait_until_released().await;
         }
     }
 
@@ -188,19 +188,19 @@ impl Leases {
         self.0.tasks.wait().await;
     }
 
-    async fn take_with_metrics(
+    async fn acquire_with_metrics(
         &self,
         id: LeaseId,
         lease_request: LeaseRequest,
         received_at: Moment,
     ) -> Result<Grant, Refusal> {
         let mut waiting = WaitingGuard::begin(&self.0.metrics, lease_request.kind);
-        let taken = self.take_within_limits(id, lease_request, received_at).await;
+        let taken = self.acquire_within_limits(id, lease_request, received_at).await;
         waiting.failure = taken.as_ref().err().and_then(|refusal| refusal.failure);
         taken
     }
 
-    async fn take_within_limits(
+    async fn acquire_within_limits(
         &self,
         id: LeaseId,
         lease_request: LeaseRequest,
@@ -232,7 +232,7 @@ impl Leases {
         let taking = async move {
             if let Some(taken) = shared
                 .shutdown
-                .run_until_cancelled(shared.take(id, &lease_request, received_at, permit))
+                .run_until_cancelled(shared.acquire(id, &lease_request, received_at, permit))
                 .await
             {
                 return taken;
@@ -250,7 +250,7 @@ impl Leases {
 }
 
 impl Shared {
-    async fn take(
+    async fn acquire(
         self: &Arc<Self>,
         id: LeaseId,
         lease_request: &LeaseRequest,
@@ -261,7 +261,7 @@ impl Shared {
         let elapsed = || clock::now().at.observer_elapsed(received_at);
         let mut wait = lease_request.wait;
         loop {
-            let won = self.win_or_warn(lease_request, ttl, wait).await?;
+            let won = self.win_and_warn_of_conflicts(lease_request, ttl, wait).await?;
             // Do not grant the lease while another client of this agent has it. The voters may have lost that
             // client's lease, but the client may still work until its promised deadline.
             let earlier = self.table().by_name.get(won.leadership.election()).cloned();
@@ -269,7 +269,7 @@ impl Shared {
                 && earlier.is_none()
             {
                 self.metrics.granted(lease_request.kind, elapsed());
-                self.hold(&held, won, lease_request.kind, permit);
+                self.spawn_hold_task(&held, won, lease_request.kind, permit);
                 return Ok(Grant { held, promise, is_delivered: false });
             }
             won.leadership.resign().await;
@@ -278,7 +278,7 @@ impl Shared {
                 left().unwrap_or(if lease_request.only_if_free { Duration::ZERO } else { Duration::MAX });
             let lock = lease_request.name.clone();
             match earlier {
-                Some(earlier) => tokio::time::timeout(timeout, earlier.released())
+                Some(earlier) => tokio::time::timeout(timeout, earlier.wait_until_released())
                     .await
                     .map_err(|_| Error::Locked { lock, holder: None })?,
                 None if timeout.is_zero() => return Err(Error::Undecided { lock, waited: elapsed() }.into()),
@@ -292,24 +292,26 @@ impl Shared {
         lease_request.ttl.unwrap_or(self.ttl)
     }
 
-    /// Waits as [`Self::win`] does, and warns if a pod of another Kubernetes namespace holds the lease.
-    async fn win_or_warn(
+    /// Waits as [`Self::win_leadership`] does, and warns if a pod of another Kubernetes namespace holds the lease.
+    async fn win_and_warn_of_conflicts(
         &self,
         lease_request: &LeaseRequest,
         ttl: Duration,
         wait: Option<Duration>,
     ) -> Result<WonLeadership, Refusal> {
-        let Some(others) = &self.other_namespaces else { return self.win(lease_request, ttl, wait).await };
+        let Some(others) = &self.namespace_monitor else {
+            return self.win_leadership(lease_request, ttl, wait).await;
+        };
         let lock = || self.host.lock(&lease_request.name, ttl).limit(lease_request.slots().into());
         let won = tokio::select! {
             biased;
-            won = self.win(lease_request, ttl, wait) => won,
+            won = self.win_leadership(lease_request, ttl, wait) => won,
             never = others.watch(&lease_request.name, lock) => never,
         };
         won.inspect_err(|refusal| others.check(&lease_request.name, &refusal.holders))
     }
 
-    async fn win(
+    async fn win_leadership(
         &self,
         lease_request: &LeaseRequest,
         ttl: Duration,
@@ -362,7 +364,7 @@ impl Shared {
 
     /// Registers the lease, and spawns the task that releases it. The elections run on one thread, so no
     /// other request has registered the name since the caller checked.
-    fn hold(
+    fn spawn_hold_task(
         self: &Arc<Self>,
         held: &Arc<HeldLease>,
         won: WonLeadership,
@@ -377,11 +379,11 @@ impl Shared {
         let started_at = clock::now().at;
         self.tasks.spawn(task::bind_to_process(async move {
             let WonLeadership { leadership, slot: _, candidate_guard } = won;
-            let lease = held.hold(&leadership, &shared.shutdown).await;
+            let lease = held.hold_until_safe_to_release(&leadership, &shared.shutdown).await;
             shared.unregister(&held);
             drop(permit);
             shared.metrics.released(kind, clock::now().at.observer_elapsed(started_at));
-            shared.report(&held, &lease, kind);
+            shared.report_lost_or_expired_lease(&held, &lease, kind);
             if let Some(Some(candidate)) = candidate_guard.as_deref()
                 && lease.stop_reason() == Some(StopReason::Silent)
             {
@@ -392,7 +394,7 @@ impl Shared {
             // Wait until the release has finished, so that a stopping agent outlasts a short outage of the voters.
             // Otherwise the lock would stay blocked for a TTL.
             if kind == LeaseKind::Lock {
-                held.ended().await;
+                held.wait_until_candidate_ended().await;
             }
         }));
     }
@@ -404,7 +406,7 @@ impl Shared {
     }
 
     /// Logs and counts a lease that was lost, or that expired without a release by its client.
-    fn report(&self, held: &HeldLease, lease: &Lease, kind: LeaseKind) {
+    fn report_lost_or_expired_lease(&self, held: &HeldLease, lease: &Lease, kind: LeaseKind) {
         let election = &held.name;
         let term = held.term;
         let reason = lease.stop_reason().map(StopReason::word);
@@ -417,7 +419,7 @@ impl Shared {
         }
     }
 
-    fn table(&self) -> MutexGuard<'_, Table> {
+    fn table(&self) -> MutexGuard<'_, HeldLeaseTable> {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -38,7 +38,7 @@ impl ClientChosenIds {
     /// Registers a pending request. Returns `None` if an earlier request or `DELETE` has used this ID.
     pub(super) fn open(&self, id: LeaseId) -> Option<PendingRequest<'_>> {
         let mut state = self.state();
-        if state.open.contains_key(&id) || !state.remember(id) {
+        if state.open.contains_key(&id) || !state.mark_used(id) {
             return None;
         }
         let deleted = CancellationToken::new();
@@ -49,7 +49,7 @@ impl ClientChosenIds {
     /// Ends the request with this id, now or when it arrives.
     pub(super) fn delete(&self, id: LeaseId) {
         let mut state = self.state();
-        state.remember(id);
+        state.mark_used(id);
         if let Some(deleted) = state.open.get(&id) {
             deleted.cancel();
         }
@@ -62,7 +62,7 @@ impl ClientChosenIds {
 
 impl State {
     /// Returns whether the id is new.
-    fn remember(&mut self, id: LeaseId) -> bool {
+    fn mark_used(&mut self, id: LeaseId) -> bool {
         if !self.used.insert(id) {
             return false;
         }

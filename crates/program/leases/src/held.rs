@@ -59,7 +59,7 @@ impl LeaseId {
     }
 
     /// Formats the secret ID. Send the result only to the lease's client.
-    pub(super) fn reveal(self) -> String {
+    pub(super) fn expose_secret(self) -> String {
         format!("{:0ID_DIGITS$x}", self.0)
     }
 }
@@ -122,12 +122,16 @@ impl HeldLease {
     }
 
     /// Returns once the lease is released, so that other clients can take it.
-    pub(super) async fn released(&self) {
+    pub(super) async fn wait_until_released(&self) {
         self.released.cancelled().await;
     }
 
     /// Holds the lease until it is safe to release, and returns the lease's final state.
-    pub(super) async fn hold(&self, leadership: &Leadership, shutdown: &CancellationToken) -> Lease {
+    pub(super) async fn hold_until_safe_to_release(
+        &self,
+        leadership: &Leadership,
+        shutdown: &CancellationToken,
+    ) -> Lease {
         let mut renewals = self.view.deadline_changes();
         let mut is_given_up = false;
         loop {
@@ -163,7 +167,7 @@ impl HeldLease {
         }
     }
 
-    /// Releases the lease at the voters, once [`hold`](Self::hold) has returned. Returns when every voter has
+    /// Releases the lease at the voters, once [`hold_until_safe_to_release`](Self::hold_until_safe_to_release) has returned. Returns when every voter has
     /// responded or timed out.
     pub(super) async fn release(&self, leadership: Leadership) {
         hosting::hand_over(leadership).await;
@@ -173,7 +177,7 @@ impl HeldLease {
 
     /// Waits until the candidate has ended. A lock's candidate ends when the last reference to its lease is
     /// dropped.
-    pub(super) async fn ended(self: Arc<Self>) {
+    pub(super) async fn wait_until_candidate_ended(self: Arc<Self>) {
         let ended = self.view.ended();
         drop(self);
         ended.await;
@@ -201,10 +205,10 @@ mod tests {
         let mut bits = 54_u128;
         for round in 0..1000 {
             bits = bits.wrapping_mul(0x2360_ed05_1fc6_5da4_4385_df64_9fcc_f645).wrapping_add(1);
-            let text = LeaseId(bits >> (round % 128)).reveal();
+            let text = LeaseId(bits >> (round % 128)).expose_secret();
             let uuid = [&text[..8], &text[8..12], &text[12..16], &text[16..20], &text[20..]].join("-");
             for spelling in [&text, &text.to_uppercase(), &uuid] {
-                assert_eq!(LeaseId::parse(spelling).map(LeaseId::reveal).as_ref(), Some(&text));
+                assert_eq!(LeaseId::parse(spelling).map(LeaseId::expose_secret).as_ref(), Some(&text));
             }
             let at = round % ID_DIGITS;
             for wrong in ["", "00", "+", "g", " ", "é"] {

@@ -23,7 +23,7 @@ impl MinHold {
     }
 
     pub(super) fn is_active(&self) -> bool {
-        !self.ended.is_cancelled() && !self.left().is_zero()
+        !self.ended.is_cancelled() && !self.remaining().is_zero()
     }
 
     /// Returns when the minimum time to keep the lease is over, or the leadership has to end.
@@ -31,7 +31,7 @@ impl MinHold {
         if !self.is_active() {
             return;
         }
-        let holding = tokio::time::timeout(self.left(), leadership.wait());
+        let holding = tokio::time::timeout(self.remaining(), leadership.wait());
         if let Some(Ok(reason)) = self.ended.run_until_cancelled(holding).await
             && reason != EndReason::Resigned
         {
@@ -43,7 +43,7 @@ impl MinHold {
         }
     }
 
-    fn left(&self) -> Duration {
+    fn remaining(&self) -> Duration {
         self.until.observer_elapsed(clock::now().at)
     }
 }

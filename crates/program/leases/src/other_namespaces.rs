@@ -24,7 +24,7 @@ const MAX_WARNINGS: usize = 100;
 pub(super) struct NamespaceConflictMonitor {
     own_namespace: String,
     /// The names and namespaces that have been logged.
-    warned: Mutex<HashSet<(String, String)>>,
+    warned_conflicts: Mutex<HashSet<(String, String)>>,
     poll_lock: tokio::sync::Mutex<()>,
 }
 
@@ -32,7 +32,11 @@ impl NamespaceConflictMonitor {
     /// Returns `None` outside Kubernetes, and with `sharedElection`, where the candidate has no `owner`.
     pub(super) fn new(info: &CandidateInfo) -> Option<Self> {
         let own_namespace = if info.owner.is_some() { info.namespace.clone()? } else { return None };
-        Some(Self { own_namespace, warned: Mutex::default(), poll_lock: tokio::sync::Mutex::default() })
+        Some(Self {
+            own_namespace,
+            warned_conflicts: Mutex::default(),
+            poll_lock: tokio::sync::Mutex::default(),
+        })
     }
 
     /// Checks the holders of a name while a request waits for it. Never returns.
@@ -55,8 +59,10 @@ impl NamespaceConflictMonitor {
             let Some(other) = holder.namespace.as_deref().filter(|other| *other != self.own_namespace) else {
                 continue;
             };
-            let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
-            if warned.len() < MAX_WARNINGS && warned.insert((name.to_owned(), other.to_owned())) {
+            let mut warned_conflicts = self.warned_conflicts.lock().unwrap_or_else(PoisonError::into_inner);
+            if warned_conflicts.len() < MAX_WARNINGS
+                && warned_conflicts.insert((name.to_owned(), other.to_owned()))
+            {
                 tracing::warn!(
                     election = name,
                     holder = holder.identity.as_deref(),

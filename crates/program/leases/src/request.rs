@@ -45,11 +45,11 @@ pub(super) struct HolderQuery {
 }
 
 /// The fields of a JSON object or of a query. An empty body or query has no fields.
-pub(super) struct Fields(Map<String, Value>);
+pub(super) struct RequestFields(Map<String, Value>);
 
 /// The id that the client has chosen for its lease. The id travels in a header, because agents of earlier Quorate
 /// versions refuse unknown fields.
-pub(super) fn chosen_id(headers: &HeaderMap) -> Result<Option<LeaseId>, Refusal> {
+pub(super) fn client_chosen_id(headers: &HeaderMap) -> Result<Option<LeaseId>, Refusal> {
     let Some(text) = headers.get("quorate-lease-id") else { return Ok(None) };
     text.to_str().ok().and_then(LeaseId::parse).map(Some).ok_or_else(|| {
         Refusal::bad_request("Quorate-Lease-Id must be 32 random hexadecimal digits, or a random UUID")
@@ -70,7 +70,7 @@ impl LeaseRequest {
     }
 }
 
-impl Fields {
+impl RequestFields {
     pub(super) async fn read(request: Request) -> Result<Self, Refusal> {
         let kind = request.headers().get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()?.split(';').next());
         let is_json = kind.is_some_and(|kind| kind.trim().eq_ignore_ascii_case("application/json"));
@@ -114,7 +114,7 @@ impl Fields {
             (key, value)
         };
         let fields = Self(pairs.into_iter().map(typed).collect());
-        fields.check_known(&["name", "limit"])?;
+        fields.reject_unknown_fields(&["name", "limit"])?;
         if fields.0.len() < count {
             return Err(Refusal::bad_request("a parameter is given twice: ask for one name at a time"));
         }
@@ -123,7 +123,15 @@ impl Fields {
 
     /// Parses the body of `POST /leases`.
     pub(super) fn lease_request(self) -> Result<LeaseRequest, Refusal> {
-        self.check_known(&["name", "waitMs", "ttlMs", "onlyIfFree", "limit", "campaign", "holdAtLeastMs"])?;
+        self.reject_unknown_fields(&[
+            "name",
+            "waitMs",
+            "ttlMs",
+            "onlyIfFree",
+            "limit",
+            "campaign",
+            "holdAtLeastMs",
+        ])?;
         let name = self.name(r#"{"name": "invoice-42"}"#)?;
         let only_if_free = self.flag("onlyIfFree")?.unwrap_or(false);
         let limit = self.limit()?;
@@ -148,12 +156,12 @@ impl Fields {
 
     /// Parses the body of a `keep` request: how long the agent may delay its response.
     pub(super) fn timeout(self) -> Result<Duration, Refusal> {
-        self.check_known(&["waitMs"])?;
+        self.reject_unknown_fields(&["waitMs"])?;
         Ok(Duration::from_millis(self.number("waitMs", WAIT_RANGE_MS)?.unwrap_or(0)))
     }
 
     /// Rejects unknown fields, because a misspelt `waitMs` would turn a lock into a campaign.
-    fn check_known(&self, known: &[&str]) -> Result<(), Refusal> {
+    fn reject_unknown_fields(&self, known: &[&str]) -> Result<(), Refusal> {
         let Some(unknown) = self.0.keys().find(|key| !known.contains(&key.as_str())) else { return Ok(()) };
         let shown: String = unknown.chars().take(MAX_ECHOED_CHARS).collect();
         Err(Refusal::bad_request(format!("the field {shown:?} is unknown: use {}", known.join(", "))))

@@ -19,7 +19,7 @@ use serde_json::json;
 use super::broker::Leases;
 use super::held::LeaseId;
 use super::refusal::Refusal;
-use super::request::{Fields, chosen_id, ends_min_hold};
+use super::request::{RequestFields, client_chosen_id, ends_min_hold};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -61,20 +61,20 @@ pub(super) fn router(leases: Leases) -> Router {
         Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", message)
     };
     Router::new()
-        .route("/leases", post(take).fallback(other_method))
+        .route("/leases", post(acquire).fallback(other_method))
         .route("/leases/{id}/keep", post(keep).fallback(other_method))
         .route("/leases/{id}", delete(release).fallback(other_method))
         .route("/holder", get(holder).options(holder).fallback(other_method))
         .with_state(leases)
 }
 
-async fn take(State(leases): State<Leases>, request: Request) -> Result<Response, Refusal> {
+async fn acquire(State(leases): State<Leases>, request: Request) -> Result<Response, Refusal> {
     let received_at = clock::now().at;
-    let chosen = chosen_id(request.headers());
-    let lease_request = Fields::read(request).await?.lease_request()?;
-    let (held, promise) = leases.take(lease_request, chosen?, received_at).await?.deliver();
+    let chosen = client_chosen_id(request.headers());
+    let lease_request = RequestFields::read(request).await?.lease_request()?;
+    let (held, promise) = leases.acquire(lease_request, chosen?, received_at).await?.deliver();
     Ok(json(GrantResponse {
-        id: held.id.reveal(),
+        id: held.id.expose_secret(),
         name: &held.name,
         slot: held.slot,
         term: held.term,
@@ -85,7 +85,7 @@ async fn take(State(leases): State<Leases>, request: Request) -> Result<Response
 
 async fn keep(State(leases): State<Leases>, id: IdInPath, request: Request) -> Result<Response, Refusal> {
     let received_at = clock::now().at;
-    let timeout = Fields::read(request).await?.timeout()?;
+    let timeout = RequestFields::read(request).await?.timeout()?;
     let gone =
         || Refusal::gone("this lease is over, or was not granted by this run of the agent: stop the work");
     let held = parse(id).and_then(|id| leases.find(id)).ok_or_else(gone)?;
@@ -108,7 +108,7 @@ async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> Result
 }
 
 async fn holder(State(leases): State<Leases>, uri: Uri) -> Result<Response, Refusal> {
-    let holder_query = Fields::holder_query(&uri)?;
+    let holder_query = RequestFields::holder_query(&uri)?;
     let holders = leases.holders(&holder_query).await?;
     let holder = holders.iter().flatten().next();
     Ok(json(json!({ "name": holder_query.name, "holder": holder, "holders": holders })))

@@ -7,22 +7,22 @@ use std::time::Duration;
 
 use redis::{Parser, Value};
 
-use super::LocalError;
+use super::LocalServerError;
 
 /// A connection to one server. No handshake is sent: the server may be suspended, and tests count the
 /// commands that it gets.
-pub struct Control {
+pub struct ControlConnection {
     socket: UnixStream,
     parser: Parser,
 }
 
-impl Control {
+impl ControlConnection {
     /// Connects to the socket. `limit` is the timeout of each later read and write.
     ///
     /// # Errors
     ///
     /// If no server listens on the socket.
-    pub fn open(socket: &Path, limit: Duration) -> Result<Self, LocalError> {
+    pub fn open(socket: &Path, limit: Duration) -> Result<Self, LocalServerError> {
         let socket = UnixStream::connect(socket).map_err(system_error)?;
         socket.set_read_timeout(Some(limit)).map_err(system_error)?;
         socket.set_write_timeout(Some(limit)).map_err(system_error)?;
@@ -35,12 +35,12 @@ impl Control {
     ///
     /// If the server replies with an error, or the reply times out. After a timeout the connection is
     /// unusable.
-    pub fn send_request(&mut self, words: &[&str]) -> Result<String, LocalError> {
+    pub fn send_request(&mut self, words: &[&str]) -> Result<String, LocalServerError> {
         self.socket.write_all(&redis::Cmd::new().arg(words).get_packed_command()).map_err(system_error)?;
         let reply = self.parser.parse_value(RetryingReader(&self.socket));
         match reply.map_err(|error| system_error(io::Error::other(error)))? {
-            error @ Value::ServerError(_) => Err(LocalError::Refused(text(&error))),
-            reply => Ok(text(&reply)),
+            error @ Value::ServerError(_) => Err(LocalServerError::Refused(reply_text(&error))),
+            reply => Ok(reply_text(&reply)),
         }
     }
 }
@@ -60,14 +60,14 @@ impl Read for RetryingReader<'_> {
     }
 }
 
-fn system_error(source: io::Error) -> LocalError {
-    LocalError::System { what: "cannot speak with the server", source }
+fn system_error(source: io::Error) -> LocalServerError {
+    LocalServerError::System { what: "cannot speak with the server", source }
 }
 
-fn text(reply: &Value) -> String {
+fn reply_text(reply: &Value) -> String {
     match reply {
         Value::Nil => String::new(),
-        Value::Array(elements) => elements.iter().map(text).collect::<Vec<_>>().join("\n"),
+        Value::Array(elements) => elements.iter().map(reply_text).collect::<Vec<_>>().join("\n"),
         Value::BulkString(bytes) => String::from_utf8_lossy(bytes).into_owned(),
         Value::ServerError(error) => format!("{} {}", error.code(), error.details().unwrap_or_default()),
         other => redis::from_redis_value_ref(other).unwrap_or_else(|_| format!("{other:?}")),

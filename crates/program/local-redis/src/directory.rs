@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::LocalError;
+use super::LocalServerError;
 
 /// A temporary directory that is removed with its contents on drop.
 #[derive(Debug)]
@@ -15,8 +15,8 @@ impl TemporaryDirectory {
     /// # Errors
     ///
     /// If the directory cannot be created.
-    pub fn new() -> Result<Self, LocalError> {
-        let system_error = |source| LocalError::System { what: "cannot make a directory", source };
+    pub fn new() -> Result<Self, LocalServerError> {
+        let system_error = |source| LocalServerError::System { what: "cannot make a directory", source };
         let number = getrandom::u64().map_err(|error| system_error(io::Error::other(error.to_string())))?;
         let path = std::env::temp_dir().join(format!("quorate-{number:016x}"));
         let named = |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", path.display()));

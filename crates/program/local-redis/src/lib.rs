@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 
-pub use self::control::Control;
+pub use self::control::ControlConnection;
 pub use self::directory::TemporaryDirectory;
 pub use self::port::ReservedPort;
 pub use self::process::Process;
@@ -69,7 +69,7 @@ pub enum RestartData {
 
 /// Why a server did not start, or did not execute a command.
 #[derive(Debug, thiserror::Error)]
-pub enum LocalError {
+pub enum LocalServerError {
     /// The program does not exist or cannot be run.
     #[error(
         "cannot run {}; install Redis, on Debian with `apt-get install redis-server` (for a server in .tools, run `make tools`)",
@@ -123,7 +123,7 @@ impl LocalServer {
     /// # Errors
     ///
     /// If the program is missing or ends at once.
-    pub fn start(options: ServerOptions) -> Result<Self, LocalError> {
+    pub fn start(options: ServerOptions) -> Result<Self, LocalServerError> {
         let port = ReservedPort::new()?;
         let directory = TemporaryDirectory::new()?;
         let mut server = Self { options, port, process: None, directory };
@@ -166,7 +166,7 @@ impl LocalServer {
     pub fn kill(&mut self) {
         let has_run = self.process.take().is_some();
         if has_run && let Some(on_log) = self.options.on_log {
-            on_log(self.port(), &std::fs::read_to_string(self.log()).unwrap_or_default());
+            on_log(self.port(), &std::fs::read_to_string(self.log_path()).unwrap_or_default());
         }
     }
 
@@ -175,7 +175,7 @@ impl LocalServer {
     /// # Errors
     ///
     /// If there is no process.
-    pub fn suspend(&self) -> Result<(), LocalError> {
+    pub fn suspend(&self) -> Result<(), LocalServerError> {
         self.signal(Signal::SIGSTOP)
     }
 
@@ -184,7 +184,7 @@ impl LocalServer {
     /// # Errors
     ///
     /// If there is no process.
-    pub fn resume(&self) -> Result<(), LocalError> {
+    pub fn resume(&self) -> Result<(), LocalServerError> {
         self.signal(Signal::SIGCONT)
     }
 
@@ -193,7 +193,7 @@ impl LocalServer {
     /// # Errors
     ///
     /// As [`Self::start`]; if data is to be saved, also as [`Self::command`].
-    pub fn restart(&mut self, memory: RestartData) -> Result<(), LocalError> {
+    pub fn restart(&mut self, memory: RestartData) -> Result<(), LocalServerError> {
         match memory {
             RestartData::Saved if self.process.is_some() && !self.options.is_sentinel => {
                 drop(self.command(&["SAVE"])?);
@@ -220,7 +220,7 @@ impl LocalServer {
     /// # Errors
     ///
     /// As [`Self::command`].
-    pub fn replicate(&self, primary: Option<&Self>) -> Result<(), LocalError> {
+    pub fn replicate(&self, primary: Option<&Self>) -> Result<(), LocalServerError> {
         let port = primary.map_or_else(|| "ONE".to_owned(), |primary| primary.port().to_string());
         let host = if primary.is_some() { "127.0.0.1" } else { "NO" };
         self.command(&["REPLICAOF", host, &port]).map(drop)
@@ -231,7 +231,7 @@ impl LocalServer {
     /// # Errors
     ///
     /// If the server replies with an error, or the reply times out.
-    pub fn command(&self, words: &[&str]) -> Result<String, LocalError> {
+    pub fn command(&self, words: &[&str]) -> Result<String, LocalServerError> {
         self.commands(&[words])
     }
 
@@ -240,8 +240,8 @@ impl LocalServer {
     /// # Errors
     ///
     /// As [`Self::command`], at the first command that fails.
-    pub fn commands(&self, commands: &[&[&str]]) -> Result<String, LocalError> {
-        let mut control = Control::open(&self.socket(), CONTROL_TIMEOUT)?;
+    pub fn commands(&self, commands: &[&[&str]]) -> Result<String, LocalServerError> {
+        let mut control = ControlConnection::open(&self.socket(), CONTROL_TIMEOUT)?;
         let mut last = String::new();
         for words in commands {
             last = control.send_request(words)?;
@@ -249,20 +249,20 @@ impl LocalServer {
         Ok(last)
     }
 
-    fn signal(&self, signal: Signal) -> Result<(), LocalError> {
+    fn signal(&self, signal: Signal) -> Result<(), LocalServerError> {
         self.process.as_ref().map_or_else(|| Err(no_process_error()), |process| process.signal(signal))
     }
 
     #[expect(clippy::disallowed_methods, reason = "how long to wait for a child; no validity rests on it")]
-    fn spawn(&mut self) -> Result<(), LocalError> {
+    fn spawn(&mut self) -> Result<(), LocalServerError> {
         let system_error =
-            |source| LocalError::System { what: "cannot write the server's configuration", source };
+            |source| LocalServerError::System { what: "cannot write the server's configuration", source };
         let binary = || self.options.binary.clone();
         let config = self.directory.path().join("server.conf");
         if !(self.options.is_sentinel && config.exists()) {
             std::fs::write(&config, self.config()?).map_err(system_error)?;
         }
-        let log = std::fs::File::create(self.log()).map_err(system_error)?;
+        let log = std::fs::File::create(self.log_path()).map_err(system_error)?;
         // Remove the previous process's socket, which would make the new server seem to be up.
         let _ = std::fs::remove_file(self.socket());
         let server = Command::new(&self.options.binary)
@@ -274,15 +274,15 @@ impl LocalServer {
             // Ctrl-C must reach only the process that started the server, which then ends it.
             .process_group(0)
             .spawn()
-            .map_err(|source| LocalError::Binary { binary: binary(), source })?;
+            .map_err(|source| LocalServerError::Binary { binary: binary(), source })?;
         self.process = Some(Process::new(server)?);
         let deadline = Instant::now() + START_TIMEOUT;
         while !self.is_up() {
             let has_ended = self.process.as_mut().is_none_or(|process| process.exit_status().is_some());
             if has_ended || Instant::now() > deadline {
                 self.kill();
-                let log = std::fs::read_to_string(self.log()).unwrap_or_default();
-                return Err(LocalError::Start { log });
+                let log = std::fs::read_to_string(self.log_path()).unwrap_or_default();
+                return Err(LocalServerError::Start { log });
             }
             std::thread::sleep(START_POLL_INTERVAL);
         }
@@ -291,10 +291,10 @@ impl LocalServer {
 
     /// Whether the server responds to `PING`. An error reply, such as a demand for a password, counts too.
     fn is_up(&self) -> bool {
-        matches!(self.command(&["PING"]), Ok(_) | Err(LocalError::Refused(_)))
+        matches!(self.command(&["PING"]), Ok(_) | Err(LocalServerError::Refused(_)))
     }
 
-    fn config(&self) -> Result<String, LocalError> {
+    fn config(&self) -> Result<String, LocalServerError> {
         let (port, tls_port) = if self.options.is_tls { (0, self.port()) } else { (self.port(), 0) };
         let mut lines = vec![
             format!("port {port}"),
@@ -320,14 +320,14 @@ impl LocalServer {
         Ok(lines.join("\n") + "\n")
     }
 
-    fn log(&self) -> PathBuf {
+    fn log_path(&self) -> PathBuf {
         self.directory.path().join("log")
     }
 }
 
 /// Reads the major version from the output of `--version`, such as `Redis server v=7.0.15 sha=…`.
-fn major_version(binary: &Path) -> Result<u32, LocalError> {
-    let missing = |source| LocalError::Binary { binary: binary.to_owned(), source };
+fn major_version(binary: &Path) -> Result<u32, LocalServerError> {
+    let missing = |source| LocalServerError::Binary { binary: binary.to_owned(), source };
     let output = Command::new(binary).arg("--version").output().map_err(missing)?;
     let text = String::from_utf8_lossy(&output.stdout);
     let version =

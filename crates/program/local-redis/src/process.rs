@@ -7,7 +7,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use super::LocalError;
+use super::LocalServerError;
 
 const SIGNAL_ERROR: &str = "cannot signal the process";
 
@@ -27,7 +27,7 @@ impl Process {
     /// # Errors
     ///
     /// If `sh` cannot be started. The child is then killed.
-    pub fn new(mut child: Child) -> Result<Self, LocalError> {
+    pub fn new(mut child: Child) -> Result<Self, LocalServerError> {
         let watcher = Command::new("sh")
             .args(["-c", "read -r line; kill -9 \"$1\"", "sh", &child.id().to_string()])
             .stdin(Stdio::piped())
@@ -40,7 +40,7 @@ impl Process {
             Ok(watcher) => Ok(Self { child, watcher, exit_status: None }),
             Err(source) => {
                 kill_and_reap(&mut child);
-                Err(LocalError::System { what: "cannot run sh", source })
+                Err(LocalServerError::System { what: "cannot run sh", source })
             }
         }
     }
@@ -62,13 +62,13 @@ impl Process {
     /// # Errors
     ///
     /// If sending fails, or the child is known to have exited, so that its process ID may have been reused.
-    pub fn signal(&self, signal: Signal) -> Result<(), LocalError> {
+    pub fn signal(&self, signal: Signal) -> Result<(), LocalServerError> {
         if self.exit_status.is_some() {
             return Err(no_process_error());
         }
         let pid = i32::try_from(self.id()).map_err(|_| no_process_error())?;
         let system_error =
-            |error: nix::Error| LocalError::System { what: SIGNAL_ERROR, source: error.into() };
+            |error: nix::Error| LocalServerError::System { what: SIGNAL_ERROR, source: error.into() };
         kill(Pid::from_raw(pid), signal).map_err(system_error)
     }
 }
@@ -81,8 +81,8 @@ impl Drop for Process {
     }
 }
 
-pub(super) fn no_process_error() -> LocalError {
-    LocalError::System { what: SIGNAL_ERROR, source: io::ErrorKind::NotFound.into() }
+pub(super) fn no_process_error() -> LocalServerError {
+    LocalServerError::System { what: SIGNAL_ERROR, source: io::ErrorKind::NotFound.into() }
 }
 
 fn kill_and_reap(child: &mut Child) {

@@ -25,7 +25,7 @@ const MAX_ENTRIES: usize = 1024;
 #[derive(Debug)]
 pub struct CachedRegistries {
     registries: Registries,
-    freshness: Duration,
+    cache_ttl: Duration,
     slots: Mutex<Slots>,
 }
 
@@ -52,13 +52,13 @@ impl CachedRegistries {
     /// Wraps `registries` with an empty cache.
     #[must_use]
     pub fn new(registries: Registries) -> Self {
-        Self { registries, freshness: DEFAULT_CACHE_TTL, slots: Mutex::default() }
+        Self { registries, cache_ttl: DEFAULT_CACHE_TTL, slots: Mutex::default() }
     }
 
     /// Sets how long a result is reused without a new request. The default is 10 s.
     #[must_use]
-    pub fn with_freshness(self, freshness: Duration) -> Self {
-        Self { freshness, ..self }
+    pub fn with_cache_ttl(self, cache_ttl: Duration) -> Self {
+        Self { cache_ttl, ..self }
     }
 
     /// Like [`Registries::read`], but cached. During an outage, returns the last successful result of any
@@ -84,7 +84,7 @@ impl CachedRegistries {
         // timeout in turn.
         let is_current = |entry: &&Entry| {
             requested_at.is_before(entry.at)
-                || entry.result.is_ok() && requested_at.leader_elapsed(entry.at) < self.freshness
+                || entry.result.is_ok() && requested_at.leader_elapsed(entry.at) < self.cache_ttl
         };
         if let Some(entry) = entry.as_ref().filter(is_current) {
             return entry.result.clone().map(|resolved| resolved.config);

@@ -73,7 +73,7 @@ impl Credentials {
 
     /// The logins to try for an image, at least one. The error says why no login is available.
     pub(crate) async fn logins(&self, image: &Reference) -> Result<Vec<Login>, String> {
-        let mut logins = self.matching(image);
+        let mut logins = self.matching_logins(image);
         if logins.is_empty() && self.uses_docker_files {
             logins.extend(docker::login(image.registry()).await?);
         }
@@ -86,7 +86,7 @@ impl Credentials {
 
     /// A hash of the logins that would be sent for this image, for use in the cache key.
     pub(crate) fn digest(&self, image: &Reference) -> String {
-        let logins = self.matching(image).into_iter().map(|login| match login {
+        let logins = self.matching_logins(image).into_iter().map(|login| match login {
             Login::Password { user, password } => json!([user, password]),
             Login::IdentityToken(token) => json!(token),
         });
@@ -95,7 +95,7 @@ impl Credentials {
 
     /// The logins whose pattern matches the image. Longer paths come first, and literal host names precede
     /// `*`.
-    fn matching(&self, image: &Reference) -> Vec<Login> {
+    fn matching_logins(&self, image: &Reference) -> Vec<Login> {
         let matching = self.logins.iter().rev().filter(|(pattern, _)| matches(pattern, image));
         let logins: Vec<Login> = matching.flat_map(|(_, logins)| logins.clone()).collect();
         if logins.is_empty() && image.registry() == DOCKER_HUB {
@@ -176,7 +176,7 @@ mod tests {
         let user = |login| match login {
             Login::Password { user, .. } | Login::IdentityToken(user) => user,
         };
-        credentials.matching(&image.parse().unwrap()).into_iter().map(user).collect()
+        credentials.matching_logins(&image.parse().unwrap()).into_iter().map(user).collect()
     }
 
     fn credentials_for(addresses: &[&str]) -> Credentials {
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn digest_covers_only_matching_logins() {
+    fn credentials_digest_depends_only_on_logins_matching_image() {
         let digest = |addresses: &[&str]| credentials_for(addresses).digest(&"r.test/a".parse().unwrap());
         assert_eq!(digest(&["r.test"]), digest(&["r.test", "other.test"]));
         assert_ne!(digest(&["r.test"]), digest(&["*.test"]));

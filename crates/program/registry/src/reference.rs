@@ -73,7 +73,7 @@ impl FromStr for Reference {
         let is_official = registry == DOCKER_HUB && !path.contains('/');
         let repository = if is_official { format!("library/{path}") } else { path.to_owned() };
         let is_valid = repository.len() <= MAX_REPOSITORY_BYTES
-            && is_name(name)
+            && is_image_name(name)
             && is_tag(tag)
             && digest.is_none_or(is_digest);
         if !is_valid {
@@ -93,7 +93,7 @@ fn split_off(text: &str, separator: char) -> (&str, Option<&str>) {
     text.split_once(separator).map_or((text, None), |(start, rest)| (start, Some(rest)))
 }
 
-fn is_name(name: &str) -> bool {
+fn is_image_name(name: &str) -> bool {
     let path = name.split_once('/').filter(|(first, _)| is_address(first)).map_or(name, |(_, path)| path);
     path.split('/').all(is_path_component)
 }

@@ -269,7 +269,7 @@ impl<'a> Repository<'a> {
         if is_refusal(&response) || response.status() == StatusCode::BAD_REQUEST {
             return Ok(None);
         }
-        let tokens = serde_json::from_slice::<TokenResponse>(&transport::body(response).await?).ok();
+        let tokens = serde_json::from_slice::<TokenResponse>(&transport::read_body(response).await?).ok();
         let mut tokens = tokens.into_iter().flat_map(|tokens| [tokens.token, tokens.access_token]).flatten();
         tokens
             .find(|token| !token.is_empty())
@@ -309,7 +309,7 @@ async fn verified_body(response: Response, digest: Option<&str>) -> Result<Vec<u
     if response.status() == StatusCode::NOT_FOUND {
         return Err(Error::NotFound);
     }
-    let body = transport::body(response).await?;
+    let body = transport::read_body(response).await?;
     match digest {
         Some(digest) if !has_digest(&body, digest) => {
             Err(Error::Response("sends content that does not match its digest"))

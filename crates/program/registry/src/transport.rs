@@ -24,9 +24,9 @@ const MAX_REDIRECTS: usize = 10;
 #[derive(Debug)]
 pub(crate) struct Transport {
     /// The client for remote hosts, which honours `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`.
-    remote: Client,
+    remote_client: Client,
     /// The client for loopback addresses, which a proxy could not reach.
-    local: Client,
+    loopback_client: Client,
     insecure: Vec<String>,
 }
 
@@ -41,8 +41,8 @@ impl Transport {
         };
         let failed = |error: reqwest::Error| Error::Setup(format!("there is no HTTP client: {error}"));
         Ok(Self {
-            remote: builder().build().map_err(failed)?,
-            local: builder().no_proxy().build().map_err(failed)?,
+            remote_client: builder().build().map_err(failed)?,
+            loopback_client: builder().no_proxy().build().map_err(failed)?,
             insecure,
         })
     }
@@ -56,7 +56,7 @@ impl Transport {
     }
 
     pub(crate) fn client(&self, url: &Url) -> &Client {
-        if is_loopback(url) { &self.local } else { &self.remote }
+        if is_loopback(url) { &self.loopback_client } else { &self.remote_client }
     }
 
     /// Sends a request and follows redirects. `authorize` is applied only to requests for the scheme, host
@@ -107,7 +107,7 @@ pub(crate) async fn send(request: RequestBuilder, url: &Url) -> Result<Response,
 }
 
 /// Reads a response's body. Fails on an error status, or if the body exceeds [`MAX_BODY_BYTES`].
-pub(crate) async fn body(mut response: Response) -> Result<Vec<u8>, Error> {
+pub(crate) async fn read_body(mut response: Response) -> Result<Vec<u8>, Error> {
     let url = response.url().clone();
     if !response.status().is_success() {
         return Err(Error::Status { host: host(&url), status: response.status().as_u16() });

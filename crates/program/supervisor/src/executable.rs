@@ -10,7 +10,7 @@ use std::path::Path;
 
 use nix::unistd::{AccessFlags, eaccess};
 
-pub use self::interpreter::{check_shell_line, is_dynamic};
+pub use self::interpreter::{check_shell_line, is_dynamically_linked};
 use crate::guardian::code;
 use crate::masking::mask_after_first_word;
 

@@ -32,7 +32,7 @@ use nix::unistd::{Pid, close, dup2_stdin, getppid};
 use rustix::io::{FdFlags, fcntl_setfd};
 
 use self::deadline::DeadlineReceiver;
-use self::stops::StopSender;
+use self::stops::StopSignalForwarder;
 use self::supervise::Supervisor;
 use crate::processes::{self, ProcessExit};
 
@@ -47,7 +47,7 @@ pub use stops::{StopListener, StopSignalSource, StopSignals};
 /// Exit codes of a wrapper that failed, as env(1), nohup(1) and container engines use them.
 pub mod code {
     /// The wrapper itself failed.
-    pub const WRAPPER: u8 = 125;
+    pub const WRAPPER_FAILED: u8 = 125;
     /// The command exists and cannot be run.
     pub const NOT_EXECUTABLE: u8 = 126;
     /// There is no such command.
@@ -81,11 +81,11 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
     processes::become_subreaper()?;
     // An ignored SIGCHLD would discard the children's exit status. An ignored SIGTERM would stop neither this
     // process nor the command.
-    processes::unignore(Signal::SIGCHLD)?;
-    processes::unignore(Signal::SIGTERM)?;
+    processes::stop_ignoring_signal(Signal::SIGCHLD)?;
+    processes::stop_ignoring_signal(Signal::SIGTERM)?;
     let mut supervisor = Supervisor::new()?;
     let (mut deadline, pipe) = DeadlineReceiver::new()?;
-    let (mut stops, stops_pipe) = StopSender::new(stops)?;
+    let (mut stops, stops_pipe) = StopSignalForwarder::new(stops)?;
     let mut elector = role::elector_command(pipe.as_raw_fd(), stops_pipe.as_raw_fd());
     fcntl_setfd(&pipe, FdFlags::empty())?;
     fcntl_setfd(&stops_pipe, FdFlags::empty())?;

@@ -30,7 +30,7 @@ pub enum PidNamespace {
 #[error(
     "--pid-namespace always: no PID namespace can be created here; that needs CAP_SYS_ADMIN and a /proc of this namespace"
 )]
-pub struct NoNamespace;
+pub struct PidNamespaceUnavailable;
 
 /// Chooses the command's isolation. Must be called on the thread that will start the command, or before there is
 /// a second thread. `has_command_probe` says that a probe or hook runs a command, which would run outside the
@@ -39,7 +39,7 @@ pub struct NoNamespace;
 /// # Errors
 ///
 /// [`PidNamespace::Always`] cannot be met.
-pub fn choose(mode: PidNamespace, has_command_probe: bool) -> Result<Isolation, NoNamespace> {
+pub fn choose(mode: PidNamespace, has_command_probe: bool) -> Result<Isolation, PidNamespaceUnavailable> {
     // `Auto` avoids a namespace if parts of `/proc` are hidden, because the namespace's fresh `/proc` would
     // reveal them to the command.
     let is_wanted = match mode {
@@ -49,7 +49,7 @@ pub fn choose(mode: PidNamespace, has_command_probe: bool) -> Result<Isolation, 
     };
     let is_possible = is_wanted && can_make_namespace();
     if mode == PidNamespace::Always && !is_possible {
-        return Err(NoNamespace);
+        return Err(PidNamespaceUnavailable);
     }
     Ok(if is_possible { Isolation::Namespace } else { Isolation::Group })
 }
@@ -87,13 +87,13 @@ fn can_make_namespace() -> bool {
 /// Whether parts of `/proc` are covered by other mounts, as container engines do. A new `/proc` would show them.
 fn is_proc_masked() -> bool {
     let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    mounts.lines().any(covers_proc)
+    mounts.lines().any(mount_masks_proc)
 }
 
 /// File systems that are normally mounted below `/proc`, and hide nothing.
 const STANDARD_PROC_FILESYSTEMS: [&str; 3] = ["autofs", "binfmt_misc", "nfsd"];
 
-fn covers_proc(mount: &str) -> bool {
+fn mount_masks_proc(mount: &str) -> bool {
     let Some((place, source)) = mount.split_once(" - ") else { return false };
     let is_below = place.split(' ').nth(4).is_some_and(|point| point.starts_with("/proc/"));
     is_below && source.split(' ').next().is_none_or(|kind| !STANDARD_PROC_FILESYSTEMS.contains(&kind))
@@ -113,7 +113,7 @@ mod tests {
             ("606 590 0:63 / /proc/acpi ro,relatime - tmpfs tmpfs ro", true),
             ("30 1 0:5 / /processes rw - ext4 /dev/vda rw", false),
         ] {
-            assert_eq!(covers_proc(mount), covers, "{mount}");
+            assert_eq!(mount_masks_proc(mount), covers, "{mount}");
         }
     }
 }

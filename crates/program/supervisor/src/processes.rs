@@ -95,7 +95,7 @@ pub fn become_subreaper() -> io::Result<()> {
 /// # Errors
 ///
 /// If the system has no descriptor left.
-pub fn unignore(kind: Signal) -> io::Result<()> {
+pub fn stop_ignoring_signal(kind: Signal) -> io::Result<()> {
     if !is_ignored(kind) {
         return Ok(());
     }
@@ -170,10 +170,10 @@ pub fn replace_open_files_limit(limit: Option<u64>) -> Option<u64> {
 /// A mask of capabilities or signals of this process, such as `CapEff` or `SigIgn`; 0 if it cannot be read.
 #[must_use]
 pub fn read_own_status_mask(field: &str) -> u64 {
-    mask("self", field)
+    read_status_mask("self", field)
 }
 
-fn mask(process: &str, field: &str) -> u64 {
+fn read_status_mask(process: &str, field: &str) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'));
     line.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).unwrap_or(0)
@@ -188,7 +188,7 @@ pub fn is_ignored(signal: Signal) -> bool {
 /// Whether another process ignores this signal now; `false` if that cannot be read.
 #[must_use]
 pub fn ignores(process: Pid, signal: Signal) -> bool {
-    contains_signal(mask(&process.to_string(), "SigIgn"), signal)
+    contains_signal(read_status_mask(&process.to_string(), "SigIgn"), signal)
 }
 
 fn contains_signal(mask: u64, signal: Signal) -> bool {

@@ -11,7 +11,7 @@ use crate::processes;
 /// in each kind of failure.
 pub fn log(election: &str, kind: Watchdog, isolation: Isolation, deadline_sender: &DeadlineSender) {
     let has_proc = processes::descendants().is_ok();
-    let freezer = freezer();
+    let freezer = cgroup_freezer_version();
     let elector_frozen = match (kind, freezer, deadline_sender.is_connected()) {
         (Watchdog::Exit | Watchdog::None, ..) => "not killed: watchdog is not kill",
         (Watchdog::Kill, "v2", _) | (Watchdog::Kill, _, true) => "killed in time",
@@ -60,7 +60,7 @@ fn outcome_if_killed(isolation: Isolation) -> &'static str {
 }
 
 /// The version of the cgroup freezer for this process. With v1, a frozen process that was killed ends only at the thaw.
-fn freezer() -> &'static str {
+fn cgroup_freezer_version() -> &'static str {
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let has_v1 = groups.lines().any(|line| line.split(':').nth(1).is_some_and(|names| names == "freezer"));
     match (groups.is_empty(), has_v1) {

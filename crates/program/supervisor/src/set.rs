@@ -23,8 +23,8 @@ use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use self::child::ElectionCommand;
-pub use self::follow::{FollowError, follow_parent};
-use crate::gate::runner::{CommandPlan, ExecOutcome, QuotaScan};
+pub use self::follow::{ParentRelayError, follow_parent};
+use crate::gate::runner::{CommandPlan, CpuQuotaScan, ExecOutcome};
 use crate::gate::{Election, ForwardedSignals, Gate, may_stop_command, stops_standby};
 
 /// How to run the command of each election.
@@ -43,7 +43,7 @@ pub struct CommandSet {
     shared: Arc<SharedState>,
     /// Passes new elections to the supervising future. The unbounded channel holds at most one entry per
     /// election.
-    added: mpsc::UnboundedSender<ElectionCommand>,
+    new_command_sender: mpsc::UnboundedSender<ElectionCommand>,
 }
 
 impl CommandSet {
@@ -65,13 +65,13 @@ impl CommandSet {
             open_files_limit: crate::processes::replace_open_files_limit(None),
             shutdown,
             guardians: watch::Sender::default(),
-            signalled: Mutex::default(),
+            signalled_guardians: Mutex::default(),
             quota_scan: Mutex::default(),
             outcome: OnceLock::new(),
         });
-        let (added, receiver) = mpsc::unbounded_channel();
+        let (new_command_sender, receiver) = mpsc::unbounded_channel();
         let supervising = Arc::clone(&shared).supervise(receiver, forwarded_signals);
-        Ok((Self { shared, added }, supervising))
+        Ok((Self { shared, new_command_sender }, supervising))
     }
 
     /// Adds an election, and returns the handle with which the election starts and stops its command. The
@@ -80,7 +80,7 @@ impl CommandSet {
     pub fn add(&self, election: Box<dyn Election>) -> Box<dyn Gate> {
         let (gate, command) = ElectionCommand::new(Arc::clone(&self.shared), election);
         // Sending fails only while `exec` shuts down, and then no command is started anyway.
-        let _ = self.added.send(command);
+        let _ = self.new_command_sender.send(command);
         gate
     }
 }
@@ -94,8 +94,8 @@ struct SharedState {
     /// The PIDs of the unreaped child processes, each with the election whose command it supervises.
     guardians: watch::Sender<BTreeMap<Pid, String>>,
     /// When a signal that may stop a command was last forwarded, and to which child processes.
-    signalled: Mutex<Option<(Moment, BTreeSet<Pid>)>>,
-    quota_scan: Mutex<QuotaScan>,
+    signalled_guardians: Mutex<Option<(Moment, BTreeSet<Pid>)>>,
+    quota_scan: Mutex<CpuQuotaScan>,
     /// The outcome of `exec`, set by the first command that makes `exec` exit.
     outcome: OnceLock<ExecOutcome>,
 }
@@ -104,14 +104,14 @@ impl SharedState {
     /// Runs the task of each election, and forwards signals. Returns when `exec` shuts down and no task is left.
     async fn supervise(
         self: Arc<Self>,
-        mut added: mpsc::UnboundedReceiver<ElectionCommand>,
+        mut new_command_sender: mpsc::UnboundedReceiver<ElectionCommand>,
         mut forwarded_signals: ForwardedSignals,
     ) -> Result<ExecOutcome, JoinError> {
         let mut tasks = JoinSet::new();
         loop {
             tokio::select! {
                 biased;
-                Some(command) = added.recv() => drop(tasks.spawn(command.run())),
+                Some(command) = new_command_sender.recv() => drop(tasks.spawn(command.run())),
                 Some(ended) = tasks.join_next() => ended?,
                 signal = forwarded_signals.next() => self.forward(signal),
                 () = self.shutdown.cancelled(), if tasks.is_empty() => {
@@ -122,7 +122,7 @@ impl SharedState {
     }
 
     fn has_exclusive_quota(&self) -> bool {
-        self.quota_scan.lock().unwrap_or_else(PoisonError::into_inner).is_exclusive()
+        self.quota_scan.lock().unwrap_or_else(PoisonError::into_inner).is_quota_exclusive()
     }
 
     /// Forwards a signal to every command. If none runs, the signal may end this process.
@@ -136,7 +136,7 @@ impl SharedState {
             tracing::info!(signal = signal.as_str(), "shutting down");
             self.shutdown.cancel();
         } else if !guardians.is_empty() && may_stop_command(signal) {
-            *self.signalled.lock().unwrap_or_else(PoisonError::into_inner) =
+            *self.signalled_guardians.lock().unwrap_or_else(PoisonError::into_inner) =
                 Some((clock::now().at, guardians));
         }
     }
@@ -145,10 +145,10 @@ impl SharedState {
     /// reload, and applies to this process, too.
     fn all_exited_after_signal(&self) -> bool {
         let guardians = self.guardians.borrow();
-        self.signalled.lock().unwrap_or_else(PoisonError::into_inner).as_ref().is_some_and(
-            |(at, signalled)| {
+        self.signalled_guardians.lock().unwrap_or_else(PoisonError::into_inner).as_ref().is_some_and(
+            |(at, signalled_guardians)| {
                 clock::now().at.observer_elapsed(*at) < self.plan.command.task.drain_timeout
-                    && !signalled.iter().any(|guardian| guardians.contains_key(guardian))
+                    && !signalled_guardians.iter().any(|guardian| guardians.contains_key(guardian))
             },
         )
     }

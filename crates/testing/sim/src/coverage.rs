@@ -108,13 +108,13 @@ mod tests {
     }
 
     #[test]
-    fn unapplied_oracle_fails_only_long_runs() {
+    fn never_exercised_oracle_fails_coverage_only_with_enough_seeds() {
         assert!(shortfalls(&Verdict::default(), MIN_SEEDS_FOR_RARE_ORACLES - 1).is_empty());
         assert_eq!(shortfalls(&Verdict::default(), MIN_SEEDS), ["Order has applied in only 0 of 25 seeds"]);
     }
 
     #[test]
-    fn half_of_all_gaps_must_be_checked() {
+    fn coverage_fails_unless_half_of_leaderless_gaps_were_checked() {
         let verdict = |part| Verdict {
             applied: [(Oracle::Order, 1)].into(),
             checked_gaps: Ratio { part, all: 10 },

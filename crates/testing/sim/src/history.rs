@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_fakes::deployment::Behavior;
 use quorate_proto::{EndReason, whole_ms};
-use quorate_supervisor::gate::runner::Obstacle;
+use quorate_supervisor::gate::runner::NotElectedReason;
 
 use crate::faults::Fault;
 use crate::time::{NEVER, Span, TTL};
@@ -204,7 +204,7 @@ pub(crate) struct JobStart {
     pub(crate) host: usize,
     /// Until it starts the job or gives up.
     pub(crate) span: Span,
-    pub(crate) obstacle: Option<Obstacle>,
+    pub(crate) obstacle: Option<NotElectedReason>,
 }
 
 /// A process wants a name.

@@ -91,7 +91,7 @@ impl Rules {
             match attempt.phase {
                 Phase::Idle if index == 0 || state.attempts[0].phase != Phase::Idle => {
                     for list in lists() {
-                        let deciding = self.for_leases(list).deciding().iter();
+                        let deciding = self.for_leases(list).voters_counted_for_quorum().iter();
                         steps.extend(deciding.map(|voter| Step::Grants(voter, index, list)));
                     }
                 }
@@ -145,7 +145,8 @@ impl Rules {
                 let attempt = &mut state.attempts[index];
                 let from = attempt.list.version();
                 let to = list.version();
-                let may_go_on = !to.would_undo(from) || self.planted.has(Bug::LeaderGoesBackToFormer);
+                let may_go_on =
+                    !to.would_revert_voter_change(from) || self.planted.has(Bug::LeaderGoesBackToFormer);
                 (to.number > from.number && may_go_on).then_some(())?;
                 attempt.list = list;
                 self.end_round(attempt);
@@ -239,8 +240,10 @@ impl Rules {
             let highest = |memory| small(self.voters.view(memory).memory.highest);
             read.sort_by_key(|&(_, memory)| highest(memory));
             let ignores_obstacles = self.planted.has(Bug::ReseedFromFormerOnly) && list == List::Both;
-            let floor =
-                self.list(if ignores_obstacles { List::Former } else { list }).at_quorum(read).map(highest);
+            let floor = self
+                .list(if ignores_obstacles { List::Former } else { list })
+                .value_completing_quorum(read)
+                .map(highest);
             state.rejoin.floors[list as usize] = state.rejoin.floors[list as usize].or(floor);
         }
     }

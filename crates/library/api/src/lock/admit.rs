@@ -22,7 +22,7 @@ pub(crate) struct LockRequest {
     pub(crate) node: Node,
     pub(crate) settings: ElectionSettings,
     pub(crate) lock_log: LockLog,
-    pub(crate) takes_turns: bool,
+    pub(crate) uses_lock_queue: bool,
     pub(crate) metrics_sink: Option<Arc<dyn MetricsSink>>,
 }
 
@@ -100,9 +100,9 @@ impl LockRequest {
     /// It logs only long waits and settings that do not fit, because there may be thousands of locks a
     /// second, and the caller gets every error.
     fn start(self, permit: Permit) -> Election {
-        let Self { node, settings, lock_log, takes_turns, metrics_sink } = self;
+        let Self { node, settings, lock_log, uses_lock_queue, metrics_sink } = self;
         let voter_timeout = settings.timing.voter_timeout;
-        let mut joined = node.lock(settings, lock_log, takes_turns, permit);
+        let mut joined = node.lock(settings, lock_log, uses_lock_queue, permit);
         if let Some(metrics_sink) = metrics_sink {
             joined.metrics_sink = metrics_sink;
         }

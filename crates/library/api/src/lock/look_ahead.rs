@@ -19,10 +19,10 @@ use super::LockBuilder;
 /// The lock names for which some `lock_all` call already stores waiting times at the voters, each with its key
 /// prefix. Other tasks skip these names.
 #[derive(Default)]
-pub(crate) struct WatchedNames(Mutex<HashSet<(String, String)>>);
+pub(crate) struct WatchedLockNames(Mutex<HashSet<(String, String)>>);
 
 /// Watches the names that one `lock_all` call has yet to take.
-pub(super) struct LookAhead<'a> {
+pub(super) struct UpcomingLockWatcher<'a> {
     lock: &'a LockBuilder,
     timing: Timing,
     names: &'a [String],
@@ -30,14 +30,14 @@ pub(super) struct LookAhead<'a> {
     next: AtomicUsize,
 }
 
-/// A guard that removes one task's names from [`WatchedNames`] when it is dropped.
+/// A guard that removes one task's names from [`WatchedLockNames`] when it is dropped.
 struct WatchGuard<'a> {
-    all: &'a WatchedNames,
+    all: &'a WatchedLockNames,
     prefix: &'a str,
     names: Vec<String>,
 }
 
-impl WatchedNames {
+impl WatchedLockNames {
     /// Registers each of `names` that no other task watches, until the returned guard is dropped.
     fn enter<'a>(&'a self, prefix: &'a str, names: &[String]) -> WatchGuard<'a> {
         let mut entries = self.entries();
@@ -50,7 +50,7 @@ impl WatchedNames {
     }
 }
 
-impl<'a> LookAhead<'a> {
+impl<'a> UpcomingLockWatcher<'a> {
     pub(super) fn new(lock: &'a LockBuilder, timing: Timing, names: &'a [String]) -> Self {
         Self { lock, timing, names, next: AtomicUsize::new(1) }
     }

@@ -15,7 +15,7 @@ use quorate_proto::{EndReason, Moment};
 use quorate_redis::check_election;
 use quorate_runtime::admission::Caller;
 
-use super::look_ahead::LookAhead;
+use super::look_ahead::UpcomingLockWatcher;
 use super::slots::remaining_wait;
 use super::{IfHeld, Lock, LockBuilder, is_try_lock};
 use crate::error::{Error, NotAcquired};
@@ -138,7 +138,8 @@ impl LocksBuilder {
         let names = self.ordered_names()?;
         let started_at = clock::now().at;
         let first = self.each.candidate.for_lock(names.first().map(String::as_str), 0);
-        let look_ahead = LookAhead::new(&self.each, first.lock_settings(&self.each.voters)?.timing, &names);
+        let look_ahead =
+            UpcomingLockWatcher::new(&self.each, first.lock_settings(&self.each.voters)?.timing, &names);
         loop {
             let mut locks = Locks { all: Vec::with_capacity(names.len()) };
             let taken = tokio::select! {
@@ -173,7 +174,7 @@ impl LocksBuilder {
         if_held: IfHeld,
         started_at: Moment,
         locks: &mut Locks,
-        look_ahead: &LookAhead<'_>,
+        look_ahead: &UpcomingLockWatcher<'_>,
     ) -> Result<Option<String>, NotAcquired> {
         // These futures own clones of the leaderships, so that `locks` can grow. The clones are dropped on
         // return, before any lock is released.

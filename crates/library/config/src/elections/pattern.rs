@@ -80,8 +80,8 @@ impl<'a> Pattern<'a> {
 impl Range {
     /// Parses what follows a `{`, and returns the text after the `}`. Pads only if one of the numbers begins with 0.
     fn parse(text: &str) -> Option<(Self, &str)> {
-        let (first, rest) = digits(text)?;
-        let (last, rest) = digits(rest.strip_prefix("..")?)?;
+        let (first, rest) = split_leading_digits(text)?;
+        let (last, rest) = split_leading_digits(rest.strip_prefix("..")?)?;
         let after = rest.strip_prefix('}')?;
         let is_padded = [first, last].iter().any(|number| number.len() > 1 && number.starts_with('0'));
         let width = if is_padded { first.len().max(last.len()) } else { 0 };
@@ -94,7 +94,7 @@ impl Range {
 }
 
 /// Splits `text` into its leading digits and the rest.
-fn digits(text: &str) -> Option<(&str, &str)> {
+fn split_leading_digits(text: &str) -> Option<(&str, &str)> {
     let length = text.bytes().take_while(u8::is_ascii_digit).count();
     (1..=MAX_DIGITS).contains(&length).then(|| text.split_at(length))
 }

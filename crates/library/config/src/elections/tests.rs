@@ -64,7 +64,7 @@ fn limits_are_checked_before_ranges_are_expanded() {
 fn duplicate_election_names_count_once() {
     let text = "a{0..9999}\n".repeat(100) + "a{0..4999}\na7\n";
     assert_eq!(file(&text).unwrap().names.len(), MAX_ELECTIONS);
-    assert_eq!(file(&(text + "b")), Err(too_many()));
+    assert_eq!(file(&(text + "b")), Err(too_many_elections_error()));
 }
 
 #[test]

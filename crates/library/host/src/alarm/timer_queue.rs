@@ -16,9 +16,9 @@ use crate::{clock, task};
 /// When a deadline timer fires, in nanoseconds of the boot clock, and its unique number.
 pub(super) type TimerKey = (u64, u64);
 
-type ByRuntime = Vec<(runtime::Id, Weak<TimerQueue>)>;
+type QueuesByRuntime = Vec<(runtime::Id, Weak<TimerQueue>)>;
 
-static QUEUES_BY_RUNTIME: ProcessLocal<Mutex<ByRuntime>> = ProcessLocal::new(Mutex::new(Vec::new()));
+static QUEUES_BY_RUNTIME: ProcessLocal<Mutex<QueuesByRuntime>> = ProcessLocal::new(Mutex::new(Vec::new()));
 
 /// The armed deadline timers of one runtime. The queue is dropped with the runtime's last deadline timer.
 pub(super) struct TimerQueue {
@@ -35,10 +35,10 @@ struct TimerState {
 
 #[derive(Default)]
 struct PendingTimers {
-    last_number: u64,
+    last_timer_id: u64,
     wakers: BTreeMap<TimerKey, Waker>,
     /// When the system timer expires, if it is armed.
-    armed: Option<u64>,
+    armed_expiry_ns: Option<u64>,
 }
 
 impl TimerQueue {
@@ -48,7 +48,10 @@ impl TimerQueue {
         QUEUES_BY_RUNTIME.with(|all| Self::find_or_start(&mut lock(all), new_timer))
     }
 
-    fn find_or_start(all: &mut ByRuntime, new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
+    fn find_or_start(
+        all: &mut QueuesByRuntime,
+        new_timer: fn() -> io::Result<Timer>,
+    ) -> io::Result<Arc<Self>> {
         let runtime = Handle::current().id();
         all.retain(|(_, timer_queue)| timer_queue.strong_count() > 0);
         if let Some(timer_queue) =
@@ -68,8 +71,8 @@ impl TimerQueue {
     /// Adds a deadline that wakes `waker` at this time of the boot clock. Fails if the kernel refuses the system timer.
     pub(super) fn add(&self, boot_ns: u64, waker: Waker) -> io::Result<TimerKey> {
         let mut waiting = lock(&self.shared.waiting);
-        waiting.last_number += 1;
-        let timer_key = (boot_ns, waiting.last_number);
+        waiting.last_timer_id += 1;
+        let timer_key = (boot_ns, waiting.last_timer_id);
         waiting.wakers.insert(timer_key, waker);
         self.shared.arm(&mut waiting)?;
         Ok(timer_key)
@@ -95,11 +98,11 @@ impl TimerState {
     /// Sets the system timer for the first deadline, unless it expires earlier anyway.
     fn arm(&self, waiting: &mut PendingTimers) -> io::Result<()> {
         let Some(&(first, _)) = waiting.wakers.keys().next() else { return Ok(()) };
-        if waiting.armed.is_some_and(|armed| armed <= first) {
+        if waiting.armed_expiry_ns.is_some_and(|armed_expiry_ns| armed_expiry_ns <= first) {
             return Ok(());
         }
         self.timer.set(first)?;
-        waiting.armed = Some(first);
+        waiting.armed_expiry_ns = Some(first);
         Ok(())
     }
 
@@ -111,7 +114,7 @@ impl TimerState {
             due.push(first.remove());
         }
         self.fired_until.fetch_max(now, Ordering::Release);
-        waiting.armed = None;
+        waiting.armed_expiry_ns = None;
         // If the kernel refuses to set the timer, the next call of `add` returns the error.
         let _ = self.arm(&mut waiting);
         due

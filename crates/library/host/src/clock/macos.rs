@@ -17,12 +17,12 @@ pub(super) const RAW: ClockId = ClockId::from_raw(libc::CLOCK_UPTIME_RAW);
 /// The UUID that the kernel generates at each boot. Runs `sysctl`, because `sysctlbyname` needs `unsafe`.
 #[cfg(target_os = "macos")]
 pub(super) fn describe_clocks() -> io::Result<Vec<u8>> {
-    printed_uuid(Command::new("/usr/sbin/sysctl").args(["-n", "kern.bootsessionuuid"]))
+    uuid_from_command_output(Command::new("/usr/sbin/sysctl").args(["-n", "kern.bootsessionuuid"]))
 }
 
 /// Runs `command`, and returns the digits of the UUID that it prints. Any other output is an error, because
 /// two hosts could print the same text and get the same clock id.
-fn printed_uuid(command: &mut Command) -> io::Result<Vec<u8>> {
+fn uuid_from_command_output(command: &mut Command) -> io::Result<Vec<u8>> {
     let printed = command.output()?.stdout;
     let digits: Vec<u8> = printed.trim_ascii().iter().copied().filter(|&byte| byte != b'-').collect();
     let is_uuid = digits.len() == 32 && digits.iter().all(u8::is_ascii_hexdigit);
@@ -39,12 +39,12 @@ mod tests {
 
     #[test]
     fn boot_id_must_be_nonzero_uuid() {
-        let read = |text: &str| printed_uuid(Command::new("echo").arg(text)).ok();
+        let read = |text: &str| uuid_from_command_output(Command::new("echo").arg(text)).ok();
         let digits = b"5B3E0A5C7D114F0E9A421C6D8E2F7B90".to_vec();
         assert_eq!(read("5B3E0A5C-7D11-4F0E-9A42-1C6D8E2F7B90"), Some(digits));
         for shared in ["", "sysctl: unknown oid, and 32 long", "00000000-0000-0000-0000-000000000000"] {
             assert_eq!(read(shared), None, "{shared}");
         }
-        assert!(printed_uuid(&mut Command::new("/no/such/program")).is_err());
+        assert!(uuid_from_command_output(&mut Command::new("/no/such/program")).is_err());
     }
 }

@@ -30,10 +30,10 @@ pub struct Balancer {
 
 /// For how many grace periods a member keeps an election that it adopted because the assigned member left it free.
 /// The time doubles with each further adoption.
-const KEEP_ADOPTED_GRACE_PERIODS: u32 = 4;
+const GRACE_PERIODS_TO_KEEP_ADOPTED_ELECTION: u32 = 4;
 /// The most doublings of the time for which a member keeps an election that is assigned to another member. After that
 /// many, the assigned member is unlikely ever to take the election.
-const MAX_DOUBLINGS: u32 = 6;
+const MAX_KEEP_TIME_DOUBLINGS: u32 = 6;
 
 /// The balancer's state for one election. Instants are on a clock of the caller's choice.
 #[derive(Clone, Copy, Debug, Default)]
@@ -42,10 +42,10 @@ struct TrackedElection {
     surplus_since: Option<Duration>,
     free_since: Option<Duration>,
     /// How often this member has campaigned in place of the assigned member, since the set's members last changed.
-    adopted: u32,
+    adoption_count: u32,
     /// Until when this member keeps an election that it took in place of the assigned member. Otherwise it would be
     /// handed back to the assigned member again and again.
-    kept_until: Duration,
+    keep_adopted_until: Duration,
 }
 
 impl Balancer {
@@ -95,15 +95,16 @@ impl TrackedElection {
         };
         let is_unclaimed = has_outlasted_grace(&mut self.free_since, seen == ObservedLeader::Free);
         let is_settled = has_outlasted_grace(&mut self.surplus_since, order == BalanceAction::HandOver)
-            && now >= self.kept_until;
+            && now >= self.keep_adopted_until;
         match order {
             BalanceAction::HandOver if !is_settled => BalanceAction::Campaign,
             BalanceAction::Watch if is_unclaimed => {
-                if now >= self.kept_until {
-                    self.adopted += 1;
+                if now >= self.keep_adopted_until {
+                    self.adoption_count += 1;
                 }
-                let times = KEEP_ADOPTED_GRACE_PERIODS * (1 << (self.adopted - 1).min(MAX_DOUBLINGS));
-                self.kept_until = now + grace_period * times;
+                let times = GRACE_PERIODS_TO_KEEP_ADOPTED_ELECTION
+                    * (1 << (self.adoption_count - 1).min(MAX_KEEP_TIME_DOUBLINGS));
+                self.keep_adopted_until = now + grace_period * times;
                 BalanceAction::Campaign
             }
             order => order,

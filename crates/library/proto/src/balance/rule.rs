@@ -57,8 +57,8 @@ pub fn balance_actions(me: MemberId, members: &Members, leaders: &[Option<Member
     }
 
     let loads: Vec<_> = group.iter().map(|member| member.load(member.leads.len())).collect();
-    let shares = shares(&loads, leaders.len());
-    for (place, (member, &share)) in group.iter_mut().zip(&shares).enumerate() {
+    let target_election_counts = target_election_counts(&loads, leaders.len());
+    for (place, (member, &share)) in group.iter_mut().zip(&target_election_counts).enumerate() {
         let surplus = member.leads.split_off(share.min(member.leads.len()));
         if place == me {
             for &election in &member.leads {
@@ -71,7 +71,8 @@ pub fn balance_actions(me: MemberId, members: &Members, leaders: &[Option<Member
         moving.extend(surplus);
     }
     moving.sort_unstable();
-    let deficits = group.iter().zip(&shares).map(|(member, &share)| share - member.leads.len());
+    let deficits =
+        group.iter().zip(&target_election_counts).map(|(member, &share)| share - member.leads.len());
     let mut mine = slice_for_member(me, deficits, &moving).to_vec();
 
     // Also stand by for the elections that this member would get if one other member left.
@@ -80,9 +81,11 @@ pub fn balance_actions(me: MemberId, members: &Members, leaders: &[Option<Member
             continue;
         }
         let rest = |place: &usize| *place != gone;
-        let loads: Vec<_> =
-            (0..group.len()).filter(rest).map(|place| group[place].load(shares[place])).collect();
-        let larger = self::shares(&loads, leaders.len());
+        let loads: Vec<_> = (0..group.len())
+            .filter(rest)
+            .map(|place| group[place].load(target_election_counts[place]))
+            .collect();
+        let larger = self::target_election_counts(&loads, leaders.len());
         let deficits = larger.iter().zip(&loads).map(|(&share, load)| share.saturating_sub(load.leads));
         mine.extend(slice_for_member(me - usize::from(gone < me), deficits, &member.leads));
     }
@@ -102,16 +105,18 @@ impl Member {
 
 /// How many elections each member should lead: its share by weight, rounded down or up. Members that already lead more than
 /// the rounded-down share are rounded up first, so that no election moves without need.
-fn shares(loads: &[Load], elections: usize) -> Vec<usize> {
+fn target_election_counts(loads: &[Load], elections: usize) -> Vec<usize> {
     let all: usize = loads.iter().map(|load| load.weight).sum();
     let part = |load: &Load| elections * load.weight;
-    let mut shares: Vec<_> = loads.iter().map(|load| part(load) / all).collect();
-    let left = elections - shares.iter().sum::<usize>();
+    let mut target_election_counts: Vec<_> = loads.iter().map(|load| part(load) / all).collect();
+    let left = elections - target_election_counts.iter().sum::<usize>();
     let rest = |place: usize| part(&loads[place]) % all;
     let mut next: Vec<_> = (0..loads.len()).filter(|&place| rest(place) > 0).collect();
-    next.sort_by_key(|&place| (loads[place].leads <= shares[place], Reverse(rest(place)), place));
-    next.into_iter().take(left).for_each(|place| shares[place] += 1);
-    shares
+    next.sort_by_key(|&place| {
+        (loads[place].leads <= target_election_counts[place], Reverse(rest(place)), place)
+    });
+    next.into_iter().take(left).for_each(|place| target_election_counts[place] += 1);
+    target_election_counts
 }
 
 /// The slice of `elections` for one member, if the members in turn take as many as they lack. The assignment is stable: after

@@ -290,7 +290,7 @@ fn balance_converges_after_stale_views() {
 }
 
 #[test]
-fn join_causes_minimal_handovers_and_crash_none() {
+fn member_join_causes_minimal_handovers_and_member_crash_causes_none() {
     for seed in 0..150 {
         let mut simulation = BalanceSimulation::new(seed);
         assert_eq!(simulation.rounds(10, 0), 0, "seed {seed}: nobody leads yet");
@@ -307,7 +307,7 @@ fn join_causes_minimal_handovers_and_crash_none() {
 }
 
 #[test]
-fn unclaimed_election_is_adopted_with_handover_backoff() {
+fn handovers_to_member_that_never_campaigns_back_off() {
     let mut simulation = BalanceSimulation::new(0);
     simulation.leaders = vec![None; 10];
     simulation.members = Members::from([(1, 1)]);

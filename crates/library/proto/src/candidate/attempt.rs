@@ -153,7 +153,7 @@ impl Attempt {
 
     /// The voters that were asked for a grant and have not refused, and so may hold the ballot.
     pub(super) fn may_hold(&self) -> VoterSet {
-        self.grants.not_denied()
+        self.grants.voters_that_may_hold_ballot()
     }
 
     pub(super) fn granted(&self) -> &[Grant] {

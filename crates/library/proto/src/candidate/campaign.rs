@@ -167,7 +167,7 @@ impl Campaign {
         self.cooldown_ends = self.cooldown_ends.earliest(now.plus(limit));
     }
 
-    pub(super) fn expect_free(&mut self) {
+    pub(super) fn assume_lease_is_free(&mut self) {
         self.expects_free = true;
     }
 
@@ -191,7 +191,7 @@ impl Campaign {
 
     pub(super) fn schedule_wakeups(&self, voters: &Voters, wake: &mut Wake) {
         wake.at(self.resumes_at());
-        self.deferral.ends().into_iter().for_each(|end| wake.at(end));
+        self.deferral.ends_at().into_iter().for_each(|end| wake.at(end));
         let held = voters.iter().filter_map(VoterTracker::record).filter(|watch| watch.is_held());
         held.for_each(|watch| wake.at(watch.waited[0]));
     }

@@ -34,7 +34,7 @@ impl VoterClock {
             let theirs = Duration::from_micros(reading.time_us.saturating_sub(last.time_us));
             self.ran_ahead_by = Some(theirs.saturating_sub(own));
         }
-        if !self.is_in_step(reading) {
+        if !self.advances_with_host_clock(reading) {
             self.agreed_since = reading.received;
         }
         self.last_reading = Some(*reading);
@@ -51,11 +51,11 @@ impl VoterClock {
     }
 
     /// Whether the voter's clock has neither run ahead nor fallen behind, from `since` to the `next` reading.
-    pub(super) fn has_agreed_since(&self, since: Moment, next: &ClockReading) -> bool {
-        self.agreed_since.is_at_or_before(since) && self.is_in_step(next)
+    pub(super) fn has_matched_host_clock_since(&self, since: Moment, next: &ClockReading) -> bool {
+        self.agreed_since.is_at_or_before(since) && self.advances_with_host_clock(next)
     }
 
-    fn is_in_step(&self, next: &ClockReading) -> bool {
+    fn advances_with_host_clock(&self, next: &ClockReading) -> bool {
         self.last_reading.is_some_and(|last| {
             let before = Duration::from_micros(last.time_us);
             let earliest =
@@ -70,7 +70,7 @@ impl VoterClock {
     }
 
     /// Whether the voter's clock has been compared with this host's clocks, and did not run too far ahead.
-    pub(super) fn agrees(&self) -> bool {
+    pub(super) fn agrees_with_host_clock(&self) -> bool {
         self.ran_ahead_by.is_some_and(|ran_ahead_by| ran_ahead_by <= MAX_CLOCK_DIVERGENCE)
     }
 
@@ -87,7 +87,7 @@ pub(super) fn voters_ran_ahead(voters: &Voters) -> bool {
 }
 
 /// Whether the wall clock and the boot clock have diverged since `before`.
-pub(super) fn diverged(before: Now, now: Now) -> bool {
+pub(super) fn wall_and_boot_clocks_diverged(before: Now, now: Now) -> bool {
     let boot = Duration::from_nanos(now.at.boot_ns().saturating_sub(before.at.boot_ns()));
     let wall_before = Duration::from_micros(before.wall_us);
     let wall = Duration::from_micros(now.wall_us);

@@ -11,7 +11,7 @@ use crate::time::Moment;
 /// The requested delay, and since when the election has been free.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Deferral {
-    by: Duration,
+    delay: Duration,
     free_since: Option<Moment>,
     /// Whether other waiters are ahead of this candidate in the queue for a lock.
     awaits_turn: bool,
@@ -22,8 +22,8 @@ pub(super) struct Deferral {
 impl Deferral {
     /// Sets the delay. During an endless delay, as in a paused election, no candidate can take the election, so the
     /// next delay starts from zero.
-    pub(super) fn set(&mut self, by: Duration) {
-        if std::mem::replace(&mut self.by, by) == Duration::MAX {
+    pub(super) fn set(&mut self, delay: Duration) {
+        if std::mem::replace(&mut self.delay, delay) == Duration::MAX {
             self.free_since = None;
         }
     }
@@ -59,19 +59,19 @@ impl Deferral {
     /// Records that the election is free at `now`. Returns the reason if the candidate must still wait.
     pub(super) fn record_free(&mut self, now: Moment) -> Option<WaitReason> {
         let since = *self.free_since.get_or_insert(now);
-        match self.by {
+        match self.delay {
             _ if self.awaits_turn => Some(WaitReason::Queued),
-            by if now.observer_elapsed(since) >= by => None,
+            delay if now.observer_elapsed(since) >= delay => None,
             Duration::MAX => Some(WaitReason::Paused),
             by => Some(WaitReason::Deferring { by }),
         }
     }
 
     /// When the delay is over; `None` if it is endless or has not begun.
-    pub(super) fn ends(&self) -> Option<Moment> {
-        if self.by == Duration::MAX {
+    pub(super) fn ends_at(&self) -> Option<Moment> {
+        if self.delay == Duration::MAX {
             return None;
         }
-        self.free_since.map(|since| since.plus(self.by))
+        self.free_since.map(|since| since.plus(self.delay))
     }
 }

@@ -57,30 +57,35 @@ impl Engine {
         self.rejoin.is_halted()
     }
 
-    /// See [`super::Candidate::expect_free`].
-    pub(super) fn expect_free(&mut self, voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) {
+    /// See [`super::Candidate::assume_lease_is_free`].
+    pub(super) fn assume_lease_is_free(
+        &mut self,
+        voters: &mut Voters,
+        now: Moment,
+        known: &[Option<KnownVoter>],
+    ) {
         if optimistic_grant::inherit_voter_data_ages(voters, now, known) {
             self.releaser.enable_shared_wait_time();
         }
         if optimistic_grant::assume_free(voters, now, known) {
-            self.campaign.expect_free();
+            self.campaign.assume_lease_is_free();
             self.poller.skip_first_round(voters, now);
         }
     }
 
-    pub(super) fn is_round_due(&self, voters: &Voters, now: Moment) -> bool {
+    pub(super) fn is_poll_round_due(&self, voters: &Voters, now: Moment) -> bool {
         self.poller.next_round(voters, self.state.role()).is_at_or_before(now)
     }
 
     /// See [`super::Candidate::reuse_shared_polls`].
-    pub(super) fn skip_round(&mut self, voters: &Voters, now: Moment) {
-        self.poller.skip_round(voters, now);
+    pub(super) fn skip_poll_round(&mut self, voters: &Voters, now: Moment) {
+        self.poller.skip_poll_round(voters, now);
     }
 
-    /// See [`super::Candidate::share_outage`].
-    pub(super) fn share_outage(&mut self, voters: &Voters, known: &KnownVoter) {
+    /// See [`super::Candidate::record_known_outage`].
+    pub(super) fn record_known_outage(&mut self, voters: &Voters, known: &KnownVoter) {
         if let Some(leader) = self.state.leader_mut() {
-            leader.share_outage(voters, known);
+            leader.record_known_outage(voters, known);
         }
     }
 
@@ -285,8 +290,8 @@ impl Engine {
     }
 
     fn switch_voter_list(&mut self, cx: &mut Context<'_>, version: ListVersion) {
-        let goes_back =
-            version.would_undo(cx.voters.list().version()) && !cx.planted().has(Bug::LeaderGoesBackToFormer);
+        let goes_back = version.would_revert_voter_change(cx.voters.list().version())
+            && !cx.planted().has(Bug::LeaderGoesBackToFormer);
         cx.voters.switch_voter_list(version);
         match &mut self.state {
             // Step down if the former list of voters decides again. Its voters may have renewed this lease after the

@@ -16,10 +16,10 @@ use crate::voter_set::VoterSet;
 
 /// How long a lock waits for a silent voter before an epoch reset, in addition to some round trips. A lock's
 /// process may exit before a whole voter timeout has passed.
-const EARLY_GRACE_PERIOD: Duration = Duration::from_millis(100);
+const EARLY_RESET_GRACE_PERIOD: Duration = Duration::from_millis(100);
 /// The round trips that a lock adds to its grace period: enough to poll another voter twice, and to check
 /// whether its server is unused.
-const EARLY_GRACE_ROUND_TRIPS: u32 = 4;
+const EARLY_RESET_GRACE_ROUND_TRIPS: u32 = 4;
 
 /// The values with which a join request initialises a voter that has no term floor.
 #[derive(Clone, Copy, Debug)]
@@ -43,8 +43,8 @@ pub(super) fn is_reset_due(voters: &Voters) -> bool {
 /// How long an epoch reset waits for a voter's response, which may still show another list of voters or an
 /// unused server.
 pub(super) fn grace_period(voters: &Voters) -> Duration {
-    if voters.settings().policy.resets_early() {
-        EARLY_GRACE_PERIOD + voters.round_trip() * EARLY_GRACE_ROUND_TRIPS
+    if voters.settings().policy.shortens_wait_before_epoch_reset() {
+        EARLY_RESET_GRACE_PERIOD + voters.round_trip() * EARLY_RESET_GRACE_ROUND_TRIPS
     } else {
         voters.timing().voter_timeout
     }
@@ -61,7 +61,7 @@ pub(super) fn instance_needing_floor(voters: &Voters, voter: VoterIndex) -> Opti
 }
 
 /// How long a leader may still rely on data that a voter lost (O(T) in protocol.md).
-pub(super) fn quarantine(voters: &Voters) -> Duration {
+pub(super) fn quarantine_after_data_loss(voters: &Voters) -> Duration {
     voters.settings().wait_for(voters.longest_ttl())
 }
 
@@ -71,7 +71,7 @@ pub(super) fn time_until_forced_reset(voters: &Voters, voter: VoterIndex, now: M
     let tracked = &voters[voter];
     let observed = tracked.observation().map(|observed| observed.memory.age);
     let seen = tracked.incarnation().map(|incarnation| now.observer_elapsed(incarnation.since));
-    (2 * quarantine(voters)).saturating_sub(observed.max(seen).unwrap_or_default())
+    (2 * quarantine_after_data_loss(voters)).saturating_sub(observed.max(seen).unwrap_or_default())
 }
 
 /// Computes a term floor for `voter` from the other voters. Returns `None` until a quorum of other voters
@@ -161,8 +161,9 @@ pub(super) fn is_forced_reset_due(voters: &Voters, voter: VoterIndex, now: Momen
     let is_settled = |incarnation: Incarnation| end.observer_elapsed(incarnation.since) >= grace_period;
     let responding =
         voters.matching(|tracked| tracked.is_usable() && tracked.incarnation().is_some_and(is_settled));
-    let is_early = voters.settings().policy.resets_early() && !planted.has(Bug::LockWaitsForUnreadable);
-    let needed = if is_early { grace_period } else { quarantine(voters) };
+    let is_early = voters.settings().policy.shortens_wait_before_epoch_reset()
+        && !planted.has(Bug::LockWaitsForUnreadable);
+    let needed = if is_early { grace_period } else { quarantine_after_data_loss(voters) };
     let is_long_ago =
         |since: Moment| end.observer_elapsed(since) >= needed || planted.has(Bug::UnreadableResetAtOnce);
     let mut readable = voters.matching(|other| !other.polls.silent_since().is_some_and(is_long_ago));

@@ -16,7 +16,7 @@ use crate::time::Moment;
 /// A voter whose last response showed another list of voters or another storage format.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MismatchedVoter {
-    responded: Moment,
+    responded_at: Moment,
     /// Whether a candidate with the other list holds this election's lease at the voter.
     has_holder: bool,
 }
@@ -30,17 +30,17 @@ pub(super) struct Inertness {
 }
 
 impl MismatchedVoter {
-    pub(super) fn of(response: &VoterResponse, responded: Moment) -> Option<Self> {
+    pub(super) fn of(response: &VoterResponse, responded_at: Moment) -> Option<Self> {
         match *response {
             VoterResponse::Mismatch { electorate_differs: true, has_holder } => {
-                Some(Self { responded, has_holder })
+                Some(Self { responded_at, has_holder })
             }
             _ => None,
         }
     }
 
     pub(super) fn age(&self, now: Moment) -> Duration {
-        now.observer_elapsed(self.responded)
+        now.observer_elapsed(self.responded_at)
     }
 }
 

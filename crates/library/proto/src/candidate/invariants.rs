@@ -36,7 +36,10 @@ pub(super) fn check(engine: &Engine, cx: &Context<'_>) {
 fn check_bookkeeping(cx: &Context<'_>) {
     let voters = &*cx.voters;
     assert!(cx.outbox.is_compact(), "too many requests are kept");
-    assert!(voters.iter().all(|tracked| tracked.polls.is_within_limit()), "too many polls are under way");
+    assert!(
+        voters.iter().all(|tracked| tracked.polls.is_within_in_flight_limit()),
+        "too many polls are under way"
+    );
     assert!(voters.largest_election_term() <= voters.largest_term(), "a term exceeds the largest one");
     let observed = voters.matching(|tracked| tracked.record().is_some());
     assert!(observed.without(voters.list().active_voters()).is_empty(), "a retired voter still counts");

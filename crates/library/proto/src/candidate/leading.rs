@@ -42,7 +42,7 @@ pub(super) struct Leader {
     /// What the process knows of the only voter's latest loss of data.
     shared_outage: Option<Box<KnownVoter>>,
     verifications: Verifications,
-    postponed: Option<Box<PostponedGrants>>,
+    postponed_grants: Option<Box<PostponedGrants>>,
     /// The work was asked to stop.
     is_stopping: bool,
     /// This host's clocks at the last renewal, kept to detect a suspend or a step of the wall clock.
@@ -58,7 +58,7 @@ impl Leader {
         let took = cx.now().leader_elapsed(attempt.started_at());
         cx.report(Action::Elected { term, until: lease.until(), took });
         let remaining_voters = late_grants::remaining_voters(cx, attempt, verified);
-        let postponed = if attempt.plan().expects_free {
+        let postponed_grants = if attempt.plan().expects_free {
             Some(Box::new(PostponedGrants::new(cx, remaining_voters)))
         } else {
             late_grants::send(cx, &mut lease, remaining_voters);
@@ -71,7 +71,7 @@ impl Leader {
             recovery: Recovery::default(),
             shared_outage: None,
             verifications: Verifications::default(),
-            postponed,
+            postponed_grants,
             is_stopping: false,
             clocks: None,
         }
@@ -110,7 +110,7 @@ impl Leader {
     pub(super) fn check_time(&self, now: Now) -> Result<(), EndReason> {
         if !now.at.is_before(self.lease.until()) {
             Err(EndReason::Lapsed)
-        } else if self.clocks.is_some_and(|before| clock_check::diverged(before, now)) {
+        } else if self.clocks.is_some_and(|before| clock_check::wall_and_boot_clocks_diverged(before, now)) {
             Err(EndReason::ClockDiverged)
         } else {
             Ok(())
@@ -132,7 +132,7 @@ impl Leader {
         if is_recovering {
             return Ok(());
         }
-        if let Some(grants) = self.postponed.take_if(|grants| grants.due().is_at_or_before(cx.now())) {
+        if let Some(grants) = self.postponed_grants.take_if(|grants| grants.due().is_at_or_before(cx.now())) {
             grants.send(cx, &mut self.lease);
         }
         self.readmission.advance(cx, &mut self.lease, &mut self.renewals);
@@ -199,14 +199,14 @@ impl Leader {
                 self.renewals.record_confirmed(request.voter);
                 self.lease.record_confirmed(request.voter, counted, received);
                 self.extend(cx);
-                if self.recovery == Recovery::Renewing && !self.may_precede_grant(request) {
+                if self.recovery == Recovery::Renewing && !self.may_have_arrived_before_grant(request) {
                     self.recovery = Recovery::NotNeeded;
                     cx.report(Action::Recovered { term: self.lease.term() });
                 }
             }
             VoterResponse::Lost | VoterResponse::Amnesia => {
-                if Recovery::applies(cx.voters) {
-                    if self.may_precede_grant(request) {
+                if Recovery::is_allowed(cx.voters) {
+                    if self.may_have_arrived_before_grant(request) {
                         return;
                     }
                     let deadline = self.recovery.deadline().unwrap_or_else(|| Recovery::new_deadline(cx));
@@ -253,7 +253,7 @@ impl Leader {
         observed: &Observation,
     ) {
         let voter = poll.voter;
-        if !Recovery::applies(cx.voters) || cx.voters[voter].polls.has_response_after(poll.sent) {
+        if !Recovery::is_allowed(cx.voters) || cx.voters[voter].polls.has_response_after(poll.sent) {
             return;
         }
         let shared = self.shared_outage.take();
@@ -273,21 +273,22 @@ impl Leader {
         }
     }
 
-    /// See [`super::Candidate::share_outage`].
-    pub(super) fn share_outage(&mut self, voters: &Voters, known: &KnownVoter) {
-        self.shared_outage = Recovery::applies(voters).then(|| Box::new(*known));
+    /// See [`super::Candidate::record_known_outage`].
+    pub(super) fn record_known_outage(&mut self, voters: &Voters, known: &KnownVoter) {
+        self.shared_outage = Recovery::is_allowed(voters).then(|| Box::new(*known));
     }
 
     /// See [`super::Candidate::needs_own_poll`].
     pub(super) fn needs_own_poll(&self, voters: &Voters, has_seen_instance: bool) -> bool {
-        Recovery::applies(voters) && (!has_seen_instance || matches!(self.recovery, Recovery::Polling { .. }))
+        Recovery::is_allowed(voters)
+            && (!has_seen_instance || matches!(self.recovery, Recovery::Polling { .. }))
     }
 
     /// Updates the lease from a poll, after its observation has been stored. Returns `false` if the poll only
     /// shows that the leader still holds the voter and that their clocks agree.
     pub(super) fn on_observed(&mut self, cx: &mut Context<'_>, poll: &PendingRequest) -> bool {
         let voter = poll.voter;
-        if self.may_precede_grant(poll) {
+        if self.may_have_arrived_before_grant(poll) {
             return true;
         }
         if !cx.voters[voter].record().is_some_and(|watch| watch.is_held_by(self.lease.ballot())) {
@@ -298,7 +299,7 @@ impl Leader {
         if self.renewals.is_unconfirmed(voter) {
             self.renewals.retry(cx, &self.lease, voter);
         } else if self.lease.counts_for_lease(voter) {
-            return !cx.voters[voter].clock.agrees();
+            return !cx.voters[voter].clock.agrees_with_host_clock();
         } else {
             self.renewals.renew_soon(cx);
         }
@@ -317,13 +318,13 @@ impl Leader {
         wake.at(self.lease.until());
         wake.at(self.renewals.next());
         self.recovery.deadline().into_iter().for_each(|deadline| wake.at(deadline));
-        self.postponed.iter().for_each(|grants| wake.at(grants.due()));
+        self.postponed_grants.iter().for_each(|grants| wake.at(grants.due()));
         self.verifications.schedule_wakeups(voters.timing(), wake);
         readmit::schedule_wakeups(voters, wake);
     }
 
     /// Whether the voter may have handled the request before it granted the lease, so that a denial means nothing.
-    fn may_precede_grant(&self, request: &PendingRequest) -> bool {
+    fn may_have_arrived_before_grant(&self, request: &PendingRequest) -> bool {
         self.recovery.is_adopting() || self.lease.is_granted_after(request.voter, request.sent)
     }
 

@@ -51,7 +51,10 @@ pub(super) fn inherited_age(
         return (!waits).then_some(Duration::ZERO);
     }
     let age = |other: VoterIndex| Some((other, voters[other].observation()?.memory.age));
-    Some(list.at_quorum_by_key(read.iter().filter_map(age), |&age| Reverse(age)).unwrap_or_default())
+    Some(
+        list.value_completing_quorum_by_key(read.iter().filter_map(age), |&age| Reverse(age))
+            .unwrap_or_default(),
+    )
 }
 
 fn has_polled_new_voter_list(voters: &Voters, since: Moment) -> bool {

@@ -77,7 +77,7 @@ pub(super) fn needs_unused_server_check(voters: &Voters, voter: VoterIndex) -> b
 
 /// How long all voters' servers had been running without any grant when Quorate initialised them. The shortest uptime
 /// counts: a voter that has just restarted may have had a holder, whose other voters were replaced.
-pub(super) fn unused_for(voters: &Voters) -> Duration {
+pub(super) fn shortest_unused_uptime(voters: &Voters) -> Duration {
     let uses = voters.list().active_voters().iter().map(|voter| voters[voter].incarnation()?.server_use);
     let counted = if voters.planted().has(Bug::SomeUnusedTrusted) { uses.max() } else { uses.min() };
     match counted.flatten() {
@@ -136,7 +136,7 @@ fn send_age_update(cx: &mut Context<'_>, voter: VoterIndex, updates_per_ttl: u32
     let Some((incarnation, step)) = next_age_update(cx.voters, tracked, updates_per_ttl) else { return };
     // Skip an empty voter that a change of voters adds. An update would store the former list of voters there,
     // although the change may have completed before all new voters lost their data.
-    if !cx.voters.list().deciding().contains(voter) && tracked.lacks_floor() {
+    if !cx.voters.list().voters_counted_for_quorum().contains(voter) && tracked.lacks_floor() {
         return;
     }
     let Incarnation { instance, waited, waited_since, .. } = incarnation;

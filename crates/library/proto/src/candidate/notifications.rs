@@ -55,7 +55,8 @@ impl OngoingRelease {
                 && (tracked.notified_release().is_some()
                     || tracked.polls.is_up_to_date() && observed.is_some_and(is_release_expected))
         };
-        let following: VoterSet = voters.list().for_leases().deciding().iter().filter(follows).collect();
+        let following: VoterSet =
+            voters.list().for_leases().voters_counted_for_quorum().iter().filter(follows).collect();
         let release = Self { holder: seen.holder?, notified_at: received, voters: following.without(silent) };
         let first = voters.slow_voters_last(release.voters).next()?;
         (voters.is_lease_quorum(release.voters) && release.has_reached(voters, first, now)).then_some(release)

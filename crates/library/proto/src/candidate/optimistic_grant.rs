@@ -99,7 +99,13 @@ pub(super) fn inherit_voter_data_ages(
     let mut knows_any = false;
     for (voter, known) in active_known_voters(voters, known) {
         let KnownVoter { memory: Memory { instance, waited, .. }, waited_since, .. } = *known;
-        voters[voter].inherit(Incarnation { instance, since: now, waited, waited_since, server_use: None });
+        voters[voter].inherit_incarnation(Incarnation {
+            instance,
+            since: now,
+            waited,
+            waited_since,
+            server_use: None,
+        });
         knows_any = true;
     }
     knows_any
@@ -115,7 +121,7 @@ pub(super) fn assume_free(voters: &mut Voters, now: Moment, known: &[Option<Know
         return false;
     }
     for (voter, known) in free {
-        voters.assume(now, voter, &known.without_record(), known.round_trip);
+        voters.record_predicted_observation(now, voter, &known.without_record(), known.round_trip);
         voters[voter].clock.record(&known.reading);
     }
     // Poll the remaining voters now, because a lock may be released before the next round. A voter that lost its data

@@ -50,24 +50,25 @@ impl Poller {
         }
         cx.voters.clear_unreachable_duplicates(now);
         let interval = if role == Role::Leading { timing.observe_interval } else { timing.standby_interval };
-        self.next_round = timing.tick(now, interval);
+        self.next_round = timing.nearest_poll_time(now, interval);
     }
 
     /// Brings the next round of polls forward, because a leader polls more often than a standby of many
     /// elections.
     pub(super) fn on_elected(&mut self, cx: &Context<'_>) {
-        self.next_round = self.next_round.earliest(cx.timing().tick(cx.now(), cx.timing().observe_interval));
+        self.next_round =
+            self.next_round.earliest(cx.timing().nearest_poll_time(cx.now(), cx.timing().observe_interval));
     }
 
     /// Puts the first round off to the next instant at which all elections of the process poll. So a process that
     /// takes many short locks still notices and helps voters that lost their data.
     pub(super) fn skip_first_round(&mut self, voters: &Voters, now: Moment) {
-        self.next_round = voters.timing().tick(now, voters.timing().observe_interval / 2);
+        self.next_round = voters.timing().nearest_poll_time(now, voters.timing().observe_interval / 2);
     }
 
     /// Skips the round of polls that is due, and schedules the next round.
-    pub(super) fn skip_round(&mut self, voters: &Voters, now: Moment) {
-        self.next_round = voters.timing().tick(now, voters.timing().observe_interval);
+    pub(super) fn skip_poll_round(&mut self, voters: &Voters, now: Moment) {
+        self.next_round = voters.timing().nearest_poll_time(now, voters.timing().observe_interval);
     }
 
     /// Schedules a poll of a voter that has published a release. Until that poll, a grant may rely on
@@ -145,9 +146,9 @@ pub(super) fn skip_polls_until(voters: &Voters, role: Role) -> Option<Moment> {
         }
         let polled = tracked.polls.responded()?;
         let to_renewal = timing.renew_interval.checked_sub(observed.ttl?.saturating_sub(left))?;
-        // Add half a polling interval, because `tick` may round down by that much, to an instant before the renewal.
+        // Add half a polling interval, because `nearest_poll_time` may round down by that much, to an instant before the renewal.
         let margin = timing.observe_interval / 2 + timing.observe_interval / RENEWAL_SLACK_INTERVAL_DIVISOR;
-        Some(timing.tick(polled, (to_renewal + margin).min(longest)))
+        Some(timing.nearest_poll_time(polled, (to_renewal + margin).min(longest)))
     };
     asked
         .iter()

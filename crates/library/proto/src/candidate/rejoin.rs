@@ -66,9 +66,9 @@ impl Rejoin {
         }
         // Within about one TTL of a reported epoch reset, a late voter or a repeated join request is not reported as
         // a new reset.
-        let has_begun = self
-            .reset_reported
-            .is_some_and(|reported| cx.now().observer_elapsed(reported) < floor::quarantine(cx.voters));
+        let has_begun = self.reset_reported.is_some_and(|reported| {
+            cx.now().observer_elapsed(reported) < floor::quarantine_after_data_loss(cx.voters)
+        });
         if kind != ResetKind::First && cx.voters.settings().on_epoch_reset == ResetPolicy::Halt {
             // Do not halt during this candidate's own reset. If two candidates initialise new voters at once, the
             // other one's term is not a sign of lost data.
@@ -97,7 +97,7 @@ pub(super) fn schedule_wakeups(voters: &Voters, wake: &mut Wake) {
     memory_age::schedule_wakeups(voters, wake);
     for incarnation in voters.indices().filter_map(|voter| instance_needing_floor(voters, voter)) {
         wake.at(incarnation.since.plus(floor::grace_period(voters)));
-        wake.at(incarnation.since.plus(2 * floor::quarantine(voters)));
+        wake.at(incarnation.since.plus(2 * floor::quarantine_after_data_loss(voters)));
     }
 }
 
@@ -113,7 +113,7 @@ pub(super) fn poll_for_floor(
     if is_new_data_instance {
         let after = now.plus(Duration::from_nanos(1));
         voters.iter_mut().for_each(|tracked| tracked.polls.schedule(after));
-    } else if voters.settings().policy.resets_early()
+    } else if voters.settings().policy.shortens_wait_before_epoch_reset()
         && floor::time_until_forced_reset(voters, voter, now).is_zero()
     {
         let due = now.plus(floor::grace_period(voters));
@@ -166,7 +166,7 @@ fn join(cx: &mut Context<'_>, voter: VoterIndex, seed: JoinParameters) -> bool {
         add: seed.age,
         waited: Duration::ZERO,
         ttl: seed.ttl.min(MAX_TTL),
-        unused_for: memory_age::unused_for(cx.voters),
+        unused_for: memory_age::shortest_unused_uptime(cx.voters),
     };
     cx.send_request(voter, RequestKind::Join, operation);
     true

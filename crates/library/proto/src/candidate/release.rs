@@ -64,7 +64,7 @@ impl Releaser {
     ) -> Option<Duration> {
         let until = leader.lease().until();
         let hard = until.minus(fence_margin);
-        let promise = Deadlines { soft: hard, hard, until }.ending_by(now.plus(at_most));
+        let promise = Deadlines { soft: hard, hard, until }.capped_to_end_by(now.plus(at_most));
         if leader.is_stopping() && !planted.has(Bug::PromiseWhileStopping) || !now.is_before(promise.hard) {
             return None;
         }

@@ -26,7 +26,7 @@ use crate::voter_set::VoterSet;
 /// The round trip that is assumed until one has been measured.
 const ASSUMED_ROUND_TRIP: Duration = Duration::from_millis(1);
 /// A key can outlive its reported expiry by this much, because the server counts whole milliseconds.
-const KEY_ROUNDING: Duration = Duration::from_millis(2);
+const KEY_EXPIRY_ROUNDING: Duration = Duration::from_millis(2);
 /// A voter is asked last if its round trip exceeds the round trip of the quickest quorum by this factor.
 const SLOW_VOTER_FACTOR: u32 = 4;
 
@@ -126,7 +126,10 @@ impl Voters {
     pub(super) fn round_trip(&self) -> Duration {
         let of_voter = |voter: VoterIndex| Some((voter, self[voter].polls.usual_round_trip()?));
         let known = self.indices().filter_map(of_voter);
-        self.list.for_leases().at_quorum_by_key(known, |&round_trip| round_trip).unwrap_or(ASSUMED_ROUND_TRIP)
+        self.list
+            .for_leases()
+            .value_completing_quorum_by_key(known, |&round_trip| round_trip)
+            .unwrap_or(ASSUMED_ROUND_TRIP)
     }
 
     /// See [`super::Candidate::voter_timeout`].
@@ -170,13 +173,13 @@ impl Voters {
         }
         tracked.record_observation(now, poll.sent, received, observed, &self.settings);
         self.record_terms_and_ttl(observed);
-        self.watch(poll.voter, received, observed);
+        self.track_record_version(poll.voter, received, observed);
         true
     }
 
     /// Stores an observation that was predicted from other elections of the process, without polling the
     /// voter.
-    pub(super) fn assume(
+    pub(super) fn record_predicted_observation(
         &mut self,
         now: Moment,
         voter: VoterIndex,
@@ -185,7 +188,7 @@ impl Voters {
     ) {
         self[voter].polls.record_reachable(round_trip);
         self.record_terms_and_ttl(observed);
-        self.watch(voter, now, observed);
+        self.track_record_version(voter, now, observed);
     }
 
     /// Completes a poll that returned no observation. Returns `true` if the response proves that the voter
@@ -292,7 +295,7 @@ impl Voters {
     }
 
     /// Stores the observation, and since when the version of the election's record has stayed unchanged.
-    fn watch(&mut self, voter: VoterIndex, received: Moment, observed: &Observation) {
+    fn track_record_version(&mut self, voter: VoterIndex, received: Moment, observed: &Observation) {
         let same_version = |watch: &&WatchedRecord| {
             watch.observation.seen == observed.seen && watch.observation.standing == observed.standing
         };
@@ -328,7 +331,7 @@ impl Voters {
         let LeaseKey::Holders { left } = observed.key else { return None };
         // Wait at least a tenth of the polling interval, to avoid a busy loop if the server's clock has stopped.
         let soonest = self.timing().observe_interval / 10;
-        let left = left.min(self.ttl_of(observed)).max(soonest) + KEY_ROUNDING;
+        let left = left.min(self.ttl_of(observed)).max(soonest) + KEY_EXPIRY_ROUNDING;
         (self.settings.trust_servers == TrustServers::All).then(|| received.plus(left))
     }
 

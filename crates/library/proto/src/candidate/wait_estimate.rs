@@ -21,7 +21,7 @@ pub struct WaitEstimate {
     pub is_held: bool,
     /// The blocked voter, if the holder has a record there. `None` despite `is_held` means that the holder is
     /// another kind of Redis lock.
-    pub held_at: Option<VoterIndex>,
+    pub blocked_voter: Option<VoterIndex>,
     /// Whether the holder may have crashed: it has not renewed for half its TTL, and no other voter shows a
     /// recent renewal.
     pub is_overdue: bool,
@@ -30,8 +30,13 @@ pub struct WaitEstimate {
 }
 
 impl WaitEstimate {
-    const NO_WAIT: Self =
-        Self { wait: Duration::ZERO, is_held: false, held_at: None, is_overdue: false, renewed_ago: None };
+    const NO_WAIT: Self = Self {
+        wait: Duration::ZERO,
+        is_held: false,
+        blocked_voter: None,
+        is_overdue: false,
+        renewed_ago: None,
+    };
 
     /// See [`super::Candidate::wait_estimate`].
     pub(super) fn of(voters: &Voters, outbox: &Outbox, releaser: &Releaser, now: Moment) -> Option<Self> {
@@ -46,11 +51,13 @@ impl WaitEstimate {
             ))
         };
         let all = || voters.indices().filter_map(at_voter);
-        let wait_estimate =
-            voters.list().for_leases().at_quorum_by_key(all(), |wait_estimate| wait_estimate.wait);
+        let wait_estimate = voters
+            .list()
+            .for_leases()
+            .value_completing_quorum_by_key(all(), |wait_estimate| wait_estimate.wait);
         let wait_estimate = wait_estimate.filter(|wait_estimate| !wait_estimate.wait.is_zero())?;
-        let is_renewed =
-            all().any(|(_, wait_estimate)| wait_estimate.held_at.is_some() && !wait_estimate.is_overdue);
+        let is_renewed = all()
+            .any(|(_, wait_estimate)| wait_estimate.blocked_voter.is_some() && !wait_estimate.is_overdue);
         Some(Self { is_overdue: wait_estimate.is_overdue && !is_renewed, ..wait_estimate })
     }
 
@@ -72,14 +79,14 @@ impl WaitEstimate {
             let is_overdue =
                 renewed_ago.zip(observed.ttl).is_none_or(|(ago, ttl)| ago >= ttl / 2 + since_poll);
             let wait = watch.waited[0].leader_elapsed(now);
-            return Some(Self { wait, is_held: true, held_at: Some(voter), is_overdue, renewed_ago });
+            return Some(Self { wait, is_held: true, blocked_voter: Some(voter), is_overdue, renewed_ago });
         }
         let wait = match observed.standing {
             Standing::Member => Duration::ZERO,
             Standing::Joining if observed.memory.has_floor => {
                 memory_age::missing_age(voters, &observed.memory).saturating_sub(since_poll)
             }
-            Standing::Joining => time_to_floor(voters, voter, now)?,
+            Standing::Joining => time_until_term_floor(voters, voter, now)?,
         };
         Some(Self { wait, ..Self::NO_WAIT })
     }
@@ -98,7 +105,7 @@ fn may_become_eligible_soon(voters: &Voters, outbox: &Outbox, voter: VoterIndex,
 
 /// Estimates the time until a voter that lost its data gets a term floor: zero if the other voters can supply it, or
 /// an epoch reset is under way. Returns `None` if an operator has to act.
-fn time_to_floor(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<Duration> {
+fn time_until_term_floor(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<Duration> {
     let may_show_floor = |tracked: &VoterTracker| {
         tracked.polls.awaits_first_poll() || tracked.polls.is_reachable() && !tracked.lacks_floor()
     };

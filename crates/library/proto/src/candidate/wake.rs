@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn wakeup_may_be_due_once_faster_clock_elapses() {
+    fn wakeup_may_be_due_once_either_clock_passes_deadline() {
         let mut wake = Wake::after(Moment::from_nanos(100, 100));
         wake.at(Moment::from_nanos(110, 130));
         assert!(!wake.may_be_due(Moment::from_nanos(129, 129)));
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn wakeup_after_suspend_does_not_mix_two_deadlines() {
+    fn wakeup_after_suspend_takes_both_clock_readings_from_one_deadline() {
         let now = Moment::from_nanos(9_000, 500);
         let before_the_suspend = Moment::from_nanos(4_000, 900);
         let after_it = Moment::from_nanos(9_001, 499);

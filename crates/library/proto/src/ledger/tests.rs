@@ -56,7 +56,7 @@ fn late_grant_does_not_count_for_earlier_renewal() {
 }
 
 #[test]
-fn removed_voter_counts_again_after_next_confirm() {
+fn removed_voter_returns_to_ledger_after_confirming_renewal() {
     let mut ledger = elected_at(100);
     ledger.remove_entry(0, at(150));
     ledger.record_confirmed(0, at(200), at(210));

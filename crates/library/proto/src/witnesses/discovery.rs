@@ -14,7 +14,7 @@ use crate::voter_list::quorum_of;
 
 /// How long a peer may be silent and still count as up. A Sentinel pings its peers every second, and sends
 /// them its configuration every two seconds.
-const MAX_SILENCE: Duration = Duration::from_secs(3);
+const MAX_PEER_SILENCE: Duration = Duration::from_secs(3);
 /// How long a Sentinel may be silent before it counts as dead. Restarts and most partitions are shorter.
 const PEER_DEAD_AFTER: Duration = Duration::from_mins(1);
 
@@ -51,8 +51,8 @@ pub struct Discovery<Id> {
     known: BTreeMap<Id, KnownSentinel>,
     /// The largest number of Sentinels that were recently up at once. The number is remembered because a
     /// Sentinel that has lost its configuration file lists no peers.
-    max_up: usize,
-    below_max_up_since: Option<Moment>,
+    peak_sentinels_up: usize,
+    below_peak_since: Option<Moment>,
     is_hidden: bool,
 }
 
@@ -77,7 +77,7 @@ impl<Id> Peer<Id> {
     /// Whether the reporting Sentinel has recently heard from this peer, and does not consider it down.
     #[must_use]
     pub fn is_up(&self) -> bool {
-        !self.is_down && self.silent_for < MAX_SILENCE
+        !self.is_down && self.silent_for < MAX_PEER_SILENCE
     }
 
     /// Whether the peer has been silent for so long that it counts as dead.
@@ -106,8 +106,8 @@ impl<Id: Clone + Ord> Discovery<Id> {
             witnesses: Witnesses::new(configured, planted),
             configured,
             known: BTreeMap::new(),
-            max_up: 0,
-            below_max_up_since: None,
+            peak_sentinels_up: 0,
+            below_peak_since: None,
             is_hidden: false,
         }
     }
@@ -152,7 +152,7 @@ impl<Id: Clone + Ord> Discovery<Id> {
         self.witnesses.count = self.count(&ids, reports);
         let mut witness_reports: Vec<_> =
             reports.iter().map(|report| report.witness_report.clone()).collect();
-        witness_reports.extend(self.proxy_reports(&ids, reports));
+        witness_reports.extend(self.reports_for_unreachable_peers(&ids, reports));
         let primary = self.witnesses.verdict(now, &witness_reports)?;
         let configured = reports.iter().filter(|report| report.is_configured);
         let configured: Vec<_> = configured.map(|report| report.witness_report.clone()).collect();
@@ -174,11 +174,11 @@ impl<Id: Clone + Ord> Discovery<Id> {
             up += usize::from(is_up);
         }
         self.known.retain(|_, known| now.observer_elapsed(known.last_listed_at) < PEER_DEAD_AFTER);
-        if up >= self.max_up
-            || now.observer_elapsed(*self.below_max_up_since.get_or_insert(now)) >= PEER_DEAD_AFTER
+        if up >= self.peak_sentinels_up
+            || now.observer_elapsed(*self.below_peak_since.get_or_insert(now)) >= PEER_DEAD_AFTER
             || self.has(Bug::ForgetsSentinelCount)
         {
-            (self.max_up, self.below_max_up_since) = (up, None);
+            (self.peak_sentinels_up, self.below_peak_since) = (up, None);
         }
     }
 
@@ -196,13 +196,13 @@ impl<Id: Clone + Ord> Discovery<Id> {
         let present = ids.iter().filter(|id| self.is_member(id) && is_present(id)).count();
         let by_quorum = reports.iter().map(|report| report.quorum.saturating_mul(2).saturating_sub(1)).max();
         let by_quorum = by_quorum.unwrap_or(0).min(ids.len());
-        present.max(by_quorum).max(self.max_up).max(self.configured)
+        present.max(by_quorum).max(self.peak_sentinels_up).max(self.configured)
     }
 
     /// Makes reports on behalf of peers that this process has never reached, if no majority can be queried
     /// directly. A configured Sentinel's report counts for each such peer from which it still hears. Peers
     /// across a partition therefore do not count.
-    fn proxy_reports(
+    fn reports_for_unreachable_peers(
         &mut self,
         ids: &BTreeSet<&Id>,
         reports: &[SentinelReport<Id>],

@@ -132,7 +132,7 @@ fn conflicting_second_voter_change_has_no_effect() {
 }
 
 #[test]
-fn empty_retired_voter_is_not_reset_without_new_voters() {
+fn wiped_retired_voter_is_not_reset_while_new_voters_are_unreachable() {
     assert_only_with_bug(Bug::ResetWithoutPresentVoters, |planted| {
         let mut sim = Simulator::with_joint_list_leader("0>1", 3, planted);
         sim.change("0>1");
@@ -172,7 +172,7 @@ fn single_data_loss_does_not_revive_former_voter_list() {
 }
 
 #[test]
-fn voter_change_is_recorded_at_unused_trusted_voter() {
+fn voter_change_is_recorded_even_on_never_used_trusted_server() {
     assert_only_with_bug(Bug::UnusedVoterNotMarked, |planted| {
         let mut sim = Simulator::new(2, 2, planted).trusting(TrustServers::All);
         let mut command = sim.command("0>1", &[]);

@@ -75,7 +75,7 @@ fn repeated_short_lock_attempts_repair_swapped_voter_names() {
 }
 
 #[test]
-fn voter_polled_under_stored_name_is_not_renamed() {
+fn voter_is_not_renamed_while_other_candidates_use_stored_name() {
     for addresses in [CROSSED, [0, 0, 2]] {
         assert_only_without_bug(Bug::PolledVoterRenamed, |planted| {
             let mut sim = without_holder(planted);
@@ -126,7 +126,7 @@ fn halt_policy_prevents_renaming_majority_of_voters() {
 }
 
 #[test]
-fn dead_duplicate_voter_stops_disqualifying_live_server() {
+fn server_reached_under_two_names_counts_again_once_one_is_unreachable() {
     assert_only_without_bug(Bug::SilentDuplicateKept, |planted| {
         let mut sim = with_addresses_swapped_for(TTL / 2, TrustServers::None, planted);
         sim.set_links(0, [0], Link::Cut);

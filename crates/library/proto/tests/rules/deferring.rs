@@ -11,7 +11,7 @@ fn defer(sim: &mut Simulator, participant: usize, by: Duration) {
 }
 
 #[test]
-fn standby_without_deferral_wins_handover() {
+fn only_standby_without_campaign_delay_wins_handover() {
     for next in 1..=3 {
         let mut sim = Simulator::with_standbys(3, 3, Mutation::none());
         (0..=3).filter(|&other| other != next).for_each(|other| defer(&mut sim, other, TTL / 5));

@@ -57,7 +57,7 @@ fn new_process_finds_primary(reports: &[SentinelReport<char>]) -> bool {
 }
 
 #[test]
-fn sentinels_behind_one_address_need_majority() {
+fn primary_needs_majority_of_sentinels_discovered_behind_one_address() {
     assert_only_with_bug(Bug::NoSentinelDiscovery, |bug| {
         Process::with_three_known_sentinels(bug).finds_primary(&[report('1', "23", "")])
     });
@@ -81,7 +81,7 @@ fn sentinel_vouches_only_for_responsive_peers() {
 }
 
 #[test]
-fn reset_sentinel_is_no_majority_for_one_minute() {
+fn sentinel_that_lost_peer_list_decides_alone_only_after_one_minute() {
     let alone = [report('4', "", "")];
     assert_only_with_bug(Bug::ForgetsSentinelCount, |bug| {
         Process::with_three_known_sentinels(bug).finds_primary(&alone)
@@ -94,7 +94,7 @@ fn reset_sentinel_is_no_majority_for_one_minute() {
 }
 
 #[test]
-fn configured_sentinel_must_agree_on_primary() {
+fn discovered_sentinels_cannot_outvote_configured_sentinel() {
     let moved_on = |mut report: SentinelReport<char>| {
         report.witness_report.primary = Primary { server: 'b', epoch: 1 };
         report
@@ -104,7 +104,7 @@ fn configured_sentinel_must_agree_on_primary() {
 }
 
 #[test]
-fn silent_sentinels_unknown_to_newer_peer_count_as_replaced() {
+fn unresponsive_sentinels_unknown_to_newer_sentinel_are_dropped_from_membership() {
     let mut process = Process::new(Mutation::none());
     assert!(process.finds_primary(&[report('1', "23", "wxyz"), report('3', "12", "")]));
     assert!(!process.discovery.is_member(&'w'));
@@ -135,7 +135,7 @@ fn dead_sentinels_block_majority_for_only_one_minute() {
 
 /// Dead Sentinels remain after a rolling update that starts each new Sentinel before it stops the old one.
 #[test]
-fn long_dead_sentinels_count_only_through_quorum_setting() {
+fn long_dead_sentinels_are_ignored_but_sentinel_quorum_setting_applies() {
     let long_dead = |id, up: &str, dead, quorum| {
         let mut report = SentinelReport { quorum, ..report(id, up, dead) };
         report.peers[up.len()..].iter_mut().for_each(|peer| peer.silent_for = Duration::from_mins(1));

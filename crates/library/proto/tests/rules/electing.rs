@@ -78,7 +78,7 @@ fn verification_response_after_timeout_fails_attempt() {
 }
 
 #[test]
-fn differing_granted_terms_are_raised_before_verification() {
+fn candidate_raises_voters_to_highest_granted_term_before_verification() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     // Another ballot has raised the term of voter 0 alone, and a notification reports its release before any poll.
     let orphan = Ballot(99);
@@ -220,7 +220,7 @@ fn minority_of_voters_cannot_elect() {
 }
 
 #[test]
-fn confirm_with_unexpected_term_fails_attempt() {
+fn confirm_response_with_unexpected_term_fails_election_attempt() {
     let mut sim = granted();
     // One voter's term is raised beyond the one that it granted.
     let granted = sim.observe(0);

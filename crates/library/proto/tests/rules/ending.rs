@@ -122,7 +122,7 @@ fn withdrawn_candidate_only_polls_until_campaign_resumes() {
 }
 
 #[test]
-fn cooldown_can_be_limited_before_and_after_the_release() {
+fn cooldown_can_be_shortened_before_and_after_lease_release() {
     let limit = Event::LimitCooldown { to: TTL };
     for events in [[limit, Event::WorkStopped], [Event::WorkStopped, limit]] {
         let mut sim = Simulator::with_leader(3, 1, Mutation::none());

@@ -114,7 +114,7 @@ fn leader_survives_brief_majority_outage() {
 }
 
 #[test]
-fn lease_lost_at_quorum_ends_leadership_immediately() {
+fn data_loss_at_majority_of_voters_ends_leadership_immediately() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.restart_empty(0);
     sim.restart_empty(1);
@@ -124,7 +124,7 @@ fn lease_lost_at_quorum_ends_leadership_immediately() {
 }
 
 #[test]
-fn verification_needs_quorum_of_fresh_confirms() {
+fn verification_succeeds_only_after_majority_reconfirms_lease() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.send_event(0, Event::Verify { request: 1 });
     sim.advance(2 * ONE_WAY_DELAY);
@@ -178,7 +178,7 @@ fn clock_step_at_one_voter_keeps_leader() {
 }
 
 #[test]
-fn voter_with_expired_acknowledgement_is_not_counted_as_held() {
+fn leader_stops_counting_voter_whose_last_renewal_expired() {
     let mut sim = Simulator::with_leader(5, 1, Mutation::none());
     sim.set_links(0, [4], Link::Cut);
     sim.advance(TTL / 2);
@@ -208,7 +208,7 @@ fn stale_renewal_denials_do_not_end_leadership() {
 }
 
 #[test]
-fn confirm_for_earlier_ballot_is_ignored() {
+fn confirm_response_for_earlier_ballot_is_ignored() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.set_links(0, [2], Link::ResponsesHeld);
     sim.send_event(0, Event::Verify { request: 1 });

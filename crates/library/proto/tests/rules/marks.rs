@@ -153,7 +153,7 @@ fn reordered_renewal_does_not_rewind_holders_timestamp() {
 }
 
 #[test]
-fn poll_sent_before_restart_adds_no_data_age() {
+fn poll_sent_before_voter_restart_does_not_inflate_voter_data_age() {
     assert_only_with_bug(Bug::MarkBeforeSeen, |planted| {
         let mut sim = Simulator::with_leader(3, 2, planted);
         sim.crash(0);
@@ -234,7 +234,7 @@ fn crash_loop_leaves_bounded_number_of_records() {
 
 /// Voter 1 has died unnoticed, and voter 2 is slow. So the attempt lasts, and voter 0 is polled during it.
 #[test]
-fn optimistic_lock_reads_wait_time_of_crashed_holder() {
+fn optimistic_acquire_counts_time_already_elapsed_since_holder_crashed() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.crash(0);
     sim.advance(2 * TTL);

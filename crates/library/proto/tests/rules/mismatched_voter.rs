@@ -27,7 +27,7 @@ fn hand_over(sim: &mut Simulator) {
 }
 
 #[test]
-fn mismatched_voter_without_holder_does_not_block_election() {
+fn voter_with_other_voter_list_and_no_lease_does_not_block_election() {
     assert_only_without_bug(Bug::OneOddVoterStopsAll, |planted| {
         let mut sim = with_mismatched_voter("other", planted);
         hand_over(&mut sim);
@@ -36,7 +36,7 @@ fn mismatched_voter_without_holder_does_not_block_election() {
 }
 
 #[test]
-fn holder_at_mismatched_voter_blocks_campaigning_until_expiry() {
+fn lease_at_voter_with_other_voter_list_blocks_campaigns_until_expiry() {
     assert_only_with_bug(Bug::OddHolderIgnored, |planted| {
         let mut sim = with_mismatched_voter(super::simulator::ELECTION, planted);
         hand_over(&mut sim);
@@ -49,7 +49,7 @@ fn holder_at_mismatched_voter_blocks_campaigning_until_expiry() {
 }
 
 #[test]
-fn dead_mismatched_voter_stops_blocking_election() {
+fn voter_with_other_voter_list_stops_blocking_election_once_unreachable() {
     let mut sim = with_mismatched_voter(super::simulator::ELECTION, Mutation::none());
     hand_over(&mut sim);
     sim.set_links_for_all([0], Link::Cut);

@@ -115,7 +115,7 @@ fn leader_readmits_no_voter_on_notification_alone() {
 
 /// Grants after the election rely only on records that were known before the verification (ADR 0005).
 #[test]
-fn paused_leader_cannot_take_voters_released_by_newer_leader() {
+fn stalled_leader_cannot_keep_old_term_after_newer_leader_releases() {
     let mut sim = Simulator::with_leader(5, 3, Mutation::none());
     sim.participants[1].ahead = Duration::from_secs(100);
     sim.start(1);
@@ -193,7 +193,7 @@ fn notification_from_wiped_voter_triggers_no_grant() {
 }
 
 #[test]
-fn notification_from_voter_with_foreign_key_triggers_no_grant() {
+fn notification_from_voter_with_other_programs_lease_key_triggers_no_grant() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     sim.voters[0].drop_keys();
     sim.set_foreign_key(0, 3 * TTL);
@@ -233,7 +233,7 @@ fn later_poll_discards_unconfirmed_release_notification() {
 /// If a voter is taken and released while the leader goes on, the leader has to get it back. Standbys that ask for it
 /// in turns, each without a quorum, could keep it from the leader for ever.
 #[test]
-fn leader_regains_released_voter_without_standby_contention() {
+fn standbys_do_not_compete_with_leader_for_single_released_voter() {
     for voters in [3, 5] {
         let mut sim = Simulator::with_standbys(voters, 3, Mutation::none());
         let ballot = Ballot(9);

@@ -256,7 +256,7 @@ fn split_vote_has_immediate_winner() {
 
 /// A standby saw two voters free before the leader took them, and the leader's release reaches them last.
 #[test]
-fn stale_free_observation_triggers_no_grant_request() {
+fn standby_requests_no_grant_from_voters_seen_free_in_outdated_poll() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     release_voter_briefly(&mut sim, 1);
     release_voter_briefly(&mut sim, 2);

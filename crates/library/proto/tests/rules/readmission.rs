@@ -43,7 +43,7 @@ fn leader_survives_one_dead_and_one_wiped_voter() {
 }
 
 #[test]
-fn readmission_needs_fresh_quorum_confirms() {
+fn wiped_voter_is_readmitted_only_after_majority_reconfirms_lease() {
     assert_only_with_bug(Bug::AdoptWithoutConfirms, |planted| {
         let mut sim = Simulator::with_leader(5, 1, planted);
         let since = sim.now();
@@ -125,7 +125,7 @@ fn leader_below_quorum_readmits_voter_with_older_term() {
 
 /// The voter's term may belong to a newer leadership, which a leader with a stopped clock would not notice otherwise.
 #[test]
-fn readmitting_voter_with_newer_term_needs_fresh_confirms() {
+fn voter_with_newer_term_is_readmitted_only_after_majority_reconfirms_lease() {
     assert_only_with_bug(Bug::AdoptOverLaterTerm, |planted| {
         let mut sim = bare_quorum_without_its_first_voter(planted, |term| term + 1);
         sim.advance(TTL / 2);
@@ -155,7 +155,7 @@ fn new_leader_acquires_remaining_voters_on_release_notification() {
 /// The loser polls again just when the driver releases the remaining voters (5 ms later), and one voter has not
 /// responded yet. What that one showed before is not a sign that it is being released, too.
 #[test]
-fn losing_candidate_leaves_last_voter_to_new_leader() {
+fn election_loser_does_not_compete_with_new_leader_for_remaining_voter() {
     let mut sim = Simulator::with_standbys(3, 2, Mutation::none());
     // Voter 1 is slow for candidate 2.
     sim.set_links(2, [1], Link::ResponsesHeld);

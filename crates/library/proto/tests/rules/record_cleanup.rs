@@ -140,7 +140,7 @@ fn cleanup_keeps_live_record_between_renewals() {
 
 /// The first count began before the holder's last renewal, and arrives after its version was noted.
 #[test]
-fn cleanup_ignores_time_before_record_version_was_seen() {
+fn record_cleanup_does_not_count_time_waited_before_last_renewal() {
     assert_only_without_bug(Bug::NoteCountedAtOnce, |planted| {
         let mut sim = Simulator::with_leader(3, 1, planted);
         sim.crash(0);

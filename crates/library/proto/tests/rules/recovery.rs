@@ -55,7 +55,7 @@ fn leader_keeps_term_when_backup_changes_replication_id() {
 }
 
 #[test]
-fn lock_recovers_before_its_first_poll() {
+fn lock_survives_restart_of_only_voter_before_first_poll() {
     let mut sim = Simulator::with_leader(1, 2, Mutation::none());
     sim.start_expecting_free(1, "lock");
     sim.advance_until(SECOND, |sim| sim.leads(1));
@@ -65,7 +65,7 @@ fn lock_recovers_before_its_first_poll() {
 }
 
 #[test]
-fn verification_succeeds_after_the_recovery() {
+fn verification_succeeds_after_lease_is_recovered_at_restarted_voter() {
     let mut sim = Simulator::with_standby(1, Mutation::none());
     sim.restart_empty(0);
     sim.send_event(0, Event::Verify { request: 1 });
@@ -86,7 +86,7 @@ fn recovered_lease_is_handed_over_at_once() {
 }
 
 #[test]
-fn no_recovery_with_three_voters() {
+fn lease_is_not_recovered_after_data_loss_with_three_voters() {
     assert_only_with_bug(Bug::RecoveryWithSeveralVoters, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         let since = sim.now();
@@ -98,7 +98,7 @@ fn no_recovery_with_three_voters() {
 
 /// Without `INFO`, a restart looks like another server. So the leader steps down without a further poll.
 #[test]
-fn no_recovery_at_a_trusted_server() {
+fn lease_is_not_recovered_after_trusted_server_loses_data() {
     assert_only_with_bug(Bug::RecoveryAtTrustedServer, |planted| {
         let mut sim = Simulator::new(1, 1, planted).trusting(TrustServers::Data);
         sim.start(0);
@@ -111,7 +111,7 @@ fn no_recovery_at_a_trusted_server() {
 }
 
 #[test]
-fn no_recovery_if_the_policy_is_halt() {
+fn lease_is_not_recovered_if_data_loss_policy_is_halt() {
     assert_only_with_bug(Bug::RecoveryDespiteHalt, |planted| {
         let mut sim = Simulator::new(1, 1, planted);
         sim.start_with(0, CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() });
@@ -123,7 +123,7 @@ fn no_recovery_if_the_policy_is_halt() {
 
 /// The old primary may still respond to a standby, and give it a higher term.
 #[test]
-fn no_recovery_after_a_failover() {
+fn lease_is_not_recovered_after_redis_failover() {
     assert_only_with_bug(Bug::RecoveryAtAnotherServer, |planted| {
         let mut sim = Simulator::with_standby(1, planted);
         sim.restart_with_data(0);
@@ -147,7 +147,7 @@ fn leader_steps_down_if_address_reverts_to_old_server() {
 
 /// The pause precedes the leader's first poll, so that the usual check of the clocks has nothing to compare.
 #[test]
-fn no_recovery_after_the_machine_was_paused() {
+fn lease_is_not_recovered_after_machine_was_paused() {
     assert_only_with_bug(Bug::RecoveryWithoutClockCheck, |planted| {
         let mut sim = Simulator::new(1, 2, planted);
         sim.participants[0].ahead = 2 * TTL;
@@ -165,7 +165,7 @@ fn no_recovery_after_the_machine_was_paused() {
 
 /// A backward step of the clock could hide a pause.
 #[test]
-fn no_recovery_if_voter_clock_fell_behind() {
+fn lease_is_not_recovered_if_voter_clock_fell_behind() {
     assert_only_with_bug(Bug::RecoveryWithoutClockCheck, |planted| {
         let mut sim = Simulator::with_standby(1, planted);
         sim.restart_empty(0);
@@ -176,7 +176,7 @@ fn no_recovery_if_voter_clock_fell_behind() {
 
 /// A rival with half the TTL has led, and a second loss of data has erased every trace of it.
 #[test]
-fn no_recovery_after_outage_of_half_ttl() {
+fn lease_is_not_recovered_after_outage_of_half_ttl() {
     assert_only_with_bug(Bug::RecoveryAfterLongOutage, |planted| {
         let mut sim = Simulator::with_leader(1, 2, planted);
         sim.set_links(0, [0], Link::Refused);
@@ -189,7 +189,7 @@ fn no_recovery_after_outage_of_half_ttl() {
 }
 
 #[test]
-fn no_recovery_after_intervening_holder() {
+fn lease_is_not_recovered_if_another_candidate_led_meanwhile() {
     assert_only_with_bug(Bug::RecoveryOverGrant, |planted| {
         let mut sim = Simulator::with_leader(1, 2, planted);
         sim.set_links(0, [0], Link::Refused);

@@ -29,7 +29,7 @@ fn single_voter_restart_blocks_takeover_for_one_ttl() {
 }
 
 #[test]
-fn dead_plus_wiped_voter_cause_reset_after_two_ttls() {
+fn dead_voter_plus_wiped_voter_cause_epoch_reset_after_two_ttls() {
     let reset = |planted, wait| {
         let mut sim = Simulator::with_standby(3, planted);
         sim.crash(0);

@@ -87,7 +87,7 @@ fn second_candidate_completes_bootstrap_after_first_crashes() {
 }
 
 #[test]
-fn each_halt_is_reported() {
+fn each_halt_after_data_loss_is_reported() {
     let mut sim = Simulator::new(3, 1, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
     sim.start_with(0, settings);

@@ -102,7 +102,7 @@ fn restarted_voter_rejoins_with_only_sporadic_short_locks() {
 }
 
 #[test]
-fn lock_with_cached_voters_reports_no_wait_on_release() {
+fn lock_using_cached_voter_state_stores_no_wait_time_on_release() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.crash(0);
     sim.restart_empty(2);
@@ -116,7 +116,7 @@ fn lock_with_cached_voters_reports_no_wait_on_release() {
 }
 
 #[test]
-fn lock_polls_voter_after_cached_data_loss() {
+fn lock_polls_voter_whose_cached_state_shows_data_loss() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.crash(0);
     sim.participants[1].election = "new";
@@ -132,7 +132,7 @@ fn lock_polls_voter_after_cached_data_loss() {
 }
 
 #[test]
-fn join_response_updates_cached_wait_time_once() {
+fn duplicate_join_response_does_not_change_cached_wait_time() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.crash(0);
     sim.warm_voter_cache(1);

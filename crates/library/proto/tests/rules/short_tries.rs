@@ -54,7 +54,7 @@ fn lock_succeeds_one_ttl_after_first_post_flush_attempt() {
 }
 
 #[test]
-fn idle_time_counts_towards_wait_for_longer_ttl() {
+fn long_ttl_lock_is_immediate_after_voters_idle_longer_than_ttl() {
     let mut sim = idle(2, Mutation::none());
     assert!(sim.try_lock(1, TTL, SINGLE_ATTEMPT_WAIT).is_some());
     sim.advance(7 * TTL);
@@ -177,7 +177,7 @@ fn long_ttl_granted_after_rejoin_delays_no_other_lock() {
 }
 
 #[test]
-fn assumed_max_ttl_expires_only_after_max_ttl() {
+fn voter_stops_assuming_max_ttl_only_after_max_ttl_has_elapsed() {
     assert_only_without_bug(Bug::AssumedTtlForgottenEarly, |planted| {
         let mut sim = after_an_unreadable_reset(planted);
         count(&mut sim, 1, MAX_TTL / 2);
@@ -189,7 +189,7 @@ fn assumed_max_ttl_expires_only_after_max_ttl() {
 }
 
 #[test]
-fn holder_ttl_is_kept_when_assumed_ttl_expires() {
+fn voter_keeps_actual_holder_ttl_after_dropping_assumed_max_ttl() {
     assert_only_without_bug(Bug::HeldTtlForgotten, |planted| {
         let mut sim = after_an_unreadable_reset(planted);
         sim.start(1);
@@ -212,7 +212,7 @@ fn incompatible_ttl_of_crashed_holder_is_reported_once() {
 
 /// No process lives long enough to count time.
 #[test]
-fn assumed_max_ttl_expires_with_only_short_lived_locks() {
+fn voter_stops_assuming_max_ttl_even_with_only_short_lived_locks() {
     for without_floor in [3 * TTL, 2 * MAX_TTL] {
         let mut sim = idle(2, Mutation::none());
         sim.set_links_for_all([0], Link::Cut);

@@ -108,7 +108,7 @@ impl Simulator {
         );
         let now = self.moment(participant);
         let Participant { candidate, known, .. } = &mut self.participants[participant];
-        candidate.as_mut().unwrap().expect_free(now, known);
+        candidate.as_mut().unwrap().assume_lease_is_free(now, known);
         self.send_event(participant, Event::Wake);
     }
 

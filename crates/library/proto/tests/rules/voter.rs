@@ -80,7 +80,7 @@ impl VoterFixture {
 }
 
 #[test]
-fn release_does_not_delete_foreign_lease_key() {
+fn release_does_not_delete_lease_key_from_other_program() {
     assert_only_without_bug(Bug::BlindDelete, |planted| {
         let mut fixture = VoterFixture::joined(planted);
         fixture.take(1);
@@ -92,7 +92,7 @@ fn release_does_not_delete_foreign_lease_key() {
 }
 
 #[test]
-fn a_foreign_lease_key_is_never_overwritten() {
+fn lease_key_from_other_program_is_never_overwritten() {
     assert_only_without_bug(Bug::ForeignOverwritten, |planted| {
         let mut fixture = VoterFixture::joined(planted);
         fixture.voter.set_foreign_key(OURS.election, &fixture.server, Some(TTL));

@@ -113,7 +113,7 @@ fn dead_new_voter_delays_rollout_at_most_one_ttl() {
 }
 
 #[test]
-fn empty_former_voters_reset_despite_dead_new_voter() {
+fn wiped_old_voters_get_epoch_reset_despite_one_dead_new_voter() {
     assert_only_without_bug(Bug::FloorNeedsAllPresentVoters, |planted| {
         let mut sim = Simulator::with_joint_list_leader(THREE_OTHERS, 1, planted);
         sim.set_links_for_all([5], Link::Cut);

@@ -99,7 +99,7 @@ fn frozen_server_clock_does_not_block_failover_forever() {
 }
 
 #[test]
-fn foreign_lease_key_blocks_election_until_expiry() {
+fn lease_key_from_other_program_blocks_election_until_expiry() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     sim.set_links(1, 0..3, Link::Cut);
     sim.resign(0, Cooldown::Indefinite);
@@ -113,7 +113,7 @@ fn foreign_lease_key_blocks_election_until_expiry() {
 }
 
 #[test]
-fn holder_ttl_above_double_blocks_campaigning_and_is_reported() {
+fn holder_ttl_over_twice_own_ttl_blocks_campaigning_and_is_reported() {
     let mut sim = Simulator::new(3, 2, Mutation::none());
     sim.start_with_ttl(0, 3 * TTL);
     sim.advance(4 * TTL);
@@ -212,7 +212,7 @@ fn notification_flood_does_not_cause_request_flood() {
 }
 
 #[test]
-fn holder_ttl_below_half_is_reported_as_mismatch() {
+fn holder_ttl_under_half_own_ttl_is_reported_as_mismatch() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.start_with_ttl(1, 3 * TTL);
     sim.advance(TTL / 10);
@@ -288,7 +288,7 @@ fn holder_is_not_overdue_while_any_voter_shows_renewals() {
     sim.send_directly(0, Operation::Release { ballot });
     sim.advance(TTL / 10);
     let wait_estimate = sim.participants[1].candidate.as_ref().unwrap().wait_estimate(sim.moment(1)).unwrap();
-    assert_eq!((wait_estimate.held_at, wait_estimate.is_overdue), (Some(2), false));
+    assert_eq!((wait_estimate.blocked_voter, wait_estimate.is_overdue), (Some(2), false));
 }
 
 /// Participant 1 begins to stand by, `offset` later, as one of so many elections.

@@ -30,7 +30,7 @@ fn primary_needs_majority_of_distinct_witnesses() {
 }
 
 #[test]
-fn lower_failover_epoch_needs_unanimous_witnesses() {
+fn primary_with_older_failover_epoch_needs_all_witnesses_to_agree() {
     assert_only_with_bug(Bug::ForgetsWitnessEpoch, |bug| {
         let mut witnesses = Witnesses::new(3, planted(bug));
         assert_ne!(named(&mut witnesses, &[('1', 'a', 0), ('2', 'a', 0), ('3', 'b', 1)]), Some('a'));

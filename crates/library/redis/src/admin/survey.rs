@@ -52,7 +52,7 @@ pub struct Fingerprint {
     /// A fingerprint of the server's process, and of the voter's stored state apart from the election records.
     pub(super) memory: String,
     /// Whether any write to the server changes [`Self::memory`].
-    pub(super) counts_writes: bool,
+    pub(super) changes_on_any_write: bool,
     /// The election records in the hash with the voter's state, by field name.
     pub(super) fields: BTreeMap<String, String>,
     /// The fingerprints of records in the old storage format 1, by election. The text is empty for an election
@@ -167,7 +167,7 @@ impl SurveyedRecord {
 }
 
 /// Parses the first part of the survey script's response, which describes the voter as a whole.
-pub(super) fn surveyed(fields: &[String], is_complete: bool) -> Option<Survey> {
+pub(super) fn parse_survey_header(fields: &[String], is_complete: bool) -> Option<Survey> {
     let [kind, fingerprint, exists, run, time_us, format, voters, voter, floor, highest, stored_max_ttl] =
         fields
     else {
@@ -187,7 +187,7 @@ pub(super) fn surveyed(fields: &[String], is_complete: bool) -> Option<Survey> {
         old: OldRecords::default(),
         fingerprint: Fingerprint {
             memory: fingerprint.clone(),
-            counts_writes: !is_complete,
+            changes_on_any_write: !is_complete,
             ..Fingerprint::default()
         },
     })

@@ -37,9 +37,9 @@ pub(super) struct Queue {
     /// Polls that a backlog has deferred behind all other requests.
     deferred_polls: VecDeque<QueuedRequest>,
     /// When a command was last answered.
-    pub(super) responded: Option<Moment>,
+    pub(super) last_response_at: Option<Moment>,
     /// When a command last timed out.
-    pub(super) timed_out: Option<Moment>,
+    pub(super) last_timeout_at: Option<Moment>,
     /// When a new request last found a backlog, that is, more queued requests than fit into one command.
     pub(super) last_backlog: Option<Moment>,
     /// Whether the last response was slow. More commands in flight would then only queue at the server, and
@@ -49,10 +49,10 @@ pub(super) struct Queue {
     /// until the next response arrives is cheaper than sending several small commands.
     pub(super) prefers_larger_batches: bool,
     /// How many commands with several requests are under way.
-    pub(super) shared: usize,
+    pub(super) batches_in_flight: usize,
     /// Ballots whose release was requested while commands with several requests were in flight. Their refused
     /// grants are not resent.
-    pub(super) released: Vec<Ballot>,
+    pub(super) released_ballots: Vec<Ballot>,
 }
 
 pub(super) struct QueuedRequest {
@@ -109,7 +109,7 @@ impl Queue {
 
     /// The remainder of `timeout`, counted from the server's last response.
     pub(super) fn timeout_left_since_response(&self, timeout: Duration) -> Option<Duration> {
-        timeout.checked_sub(clock::now().at.leader_elapsed(self.responded?))
+        timeout.checked_sub(clock::now().at.leader_elapsed(self.last_response_at?))
     }
 
     pub(super) fn begin_sending(&mut self) {
@@ -168,7 +168,7 @@ impl Queue {
                 queue.shrink_to(MAX_BATCH_SIZE);
             }
         }
-        self.shared += usize::from(is_shared(&batch));
+        self.batches_in_flight += usize::from(is_multi_request(&batch));
         batch
     }
 
@@ -183,6 +183,6 @@ impl Queue {
 }
 
 /// Whether the batch goes out as one command with several requests, so that any of them may cause a refusal of all.
-pub(super) fn is_shared(batch: &[QueuedRequest]) -> bool {
+pub(super) fn is_multi_request(batch: &[QueuedRequest]) -> bool {
     batch.len() > 1 && !batch[0].is_unbatched
 }

@@ -55,7 +55,7 @@ impl<'a> WitnessQuery<'a> {
 
     /// A response that names the agreed primary. Prefers responses from other servers than the primary, and
     /// then responses with a `run_id`.
-    pub(super) fn named(&self) -> Option<&MemberInfo> {
+    pub(super) fn response_naming_primary(&self) -> Option<&MemberInfo> {
         let naming = self
             .successful_responses()
             .filter(|response| Some(&response.witness_report.primary) == self.primary.as_ref());

@@ -78,10 +78,10 @@ async fn routes(settings: &VoterSettings) -> Vec<(Option<IpAddr>, VoterSettings)
     if addresses.len() < 2 {
         return vec![(None, settings.clone())];
     }
-    addresses.into_iter().map(|address| (Some(address), at(settings.clone(), address))).collect()
+    addresses.into_iter().map(|address| (Some(address), with_ip_address(settings.clone(), address))).collect()
 }
 
-fn at(mut settings: VoterSettings, address: IpAddr) -> VoterSettings {
+fn with_ip_address(mut settings: VoterSettings, address: IpAddr) -> VoterSettings {
     match &mut settings.endpoint.address {
         Address::Tcp { host, .. } => *host = address.to_string(),
         Address::Tls { host, tls, .. } => {

@@ -121,7 +121,7 @@ impl VoterConnection {
 
     fn values(&self, reply: Value) -> Result<Vec<Value>, VoterError> {
         match reply {
-            Value::ServerError(error) => Err(self.refused(error.code(), error.details())),
+            Value::ServerError(error) => Err(self.handle_error_reply(error.code(), error.details())),
             Value::Array(values) => Ok(values),
             _ => Err(VoterError::new(VoterErrorKind::Malformed)),
         }

@@ -30,7 +30,7 @@ const LEGACY_SCRIPT_HASHES: [&str; 4] = [
 ];
 
 /// What must happen before an operation is sent, with regard to the cached script that marks a server as used.
-enum Preparation {
+enum MarkerScriptStep {
     None,
     /// Check whether the marker script is cached, before a poll that asks whether Quorate has never used the server.
     CheckMarker,
@@ -42,7 +42,7 @@ enum Preparation {
     AwaitMarker,
 }
 
-impl Preparation {
+impl MarkerScriptStep {
     fn of(operation: &Operation) -> Self {
         match *operation {
             Operation::Observe { options, .. } if options.checks_server_unused => Self::CheckMarker,
@@ -59,14 +59,14 @@ impl Preparation {
 impl VoterConnection {
     /// Whether [`Self::prepare`] has nothing to do for this operation.
     pub(crate) fn is_prepared_for(&self, operation: &Operation) -> bool {
-        match Preparation::of(operation) {
-            Preparation::None => true,
-            Preparation::CheckMarker => false,
-            Preparation::LoadMarker(instance) => self
+        match MarkerScriptStep::of(operation) {
+            MarkerScriptStep::None => true,
+            MarkerScriptStep::CheckMarker => false,
+            MarkerScriptStep::LoadMarker(instance) => self
                 .marker_loaded_for
                 .try_lock()
                 .is_ok_and(|marker_loaded_for| *marker_loaded_for == Some(instance)),
-            Preparation::AwaitMarker => self.marker_loaded_for.try_lock().is_ok(),
+            MarkerScriptStep::AwaitMarker => self.marker_loaded_for.try_lock().is_ok(),
         }
     }
 
@@ -78,21 +78,21 @@ impl VoterConnection {
         operation: &Operation,
         may_be_unused: bool,
     ) -> Result<bool, VoterError> {
-        match Preparation::of(operation) {
-            Preparation::None => {}
-            Preparation::CheckMarker => {
+        match MarkerScriptStep::of(operation) {
+            MarkerScriptStep::None => {}
+            MarkerScriptStep::CheckMarker => {
                 return Ok(!may_be_unused
                     || self.primary_info.may_have_moved()
                     || self.has_cached_quorate_script().await?);
             }
-            Preparation::LoadMarker(instance) => {
+            MarkerScriptStep::LoadMarker(instance) => {
                 let mut marker_loaded_for = self.marker_loaded_for.lock().await;
                 if *marker_loaded_for != Some(instance) {
                     self.load(&MARKER).await?;
                     *marker_loaded_for = Some(instance);
                 }
             }
-            Preparation::AwaitMarker => drop(self.marker_loaded_for.lock().await),
+            MarkerScriptStep::AwaitMarker => drop(self.marker_loaded_for.lock().await),
         }
         Ok(false)
     }

@@ -11,7 +11,7 @@ use crate::error::{VoterError, VoterErrorKind};
 
 /// The tolerance within which `last-ping-sent` and `last-ok-ping-reply` of a Sentinel's peer count as the same
 /// instant. It is far below the 100 ms or more between two pings.
-const SAME_INSTANT_MS: u64 = 5;
+const PING_TIME_TOLERANCE_MS: u64 = 5;
 
 /// A Sentinel's response about one primary.
 pub(crate) struct SentinelResponse {
@@ -116,7 +116,7 @@ fn listed_sentinel(entry: &Value) -> Option<ListedSentinel> {
     let reply = age_ms("last-ok-ping-reply")?;
     // Until the peer first replies, both ages count from when the Sentinel started or learned of the peer, and
     // so are equal. `ping` is 0 once a ping is answered.
-    let has_never_replied = ping > 0 && ping + SAME_INSTANT_MS >= reply;
+    let has_never_replied = ping > 0 && ping + PING_TIME_TOLERANCE_MS >= reply;
     let is_flagged =
         map_field(entry, "flags")?.split(',').any(|flag| matches!(flag, "s_down" | "disconnected"));
     let peer = Peer {

@@ -6,7 +6,7 @@ use std::sync::{LazyLock, OnceLock};
 use quorate_proto::TrustServers;
 
 /// The line of a script that is replaced to select the mode of `trustServers`.
-const MODE_LINE: &str = "local TRUST = 'none'";
+const TRUST_MODE_LINE: &str = "local TRUST = 'none'";
 
 /// A Lua script in two variants: with a `#!lua` flags header for Redis 7 and later, and without it for older
 /// servers.
@@ -77,7 +77,7 @@ impl ScriptTexts {
 
     pub(super) fn of(&self, trust: TrustServers) -> &ScriptText {
         self.by_mode[trust as usize].get_or_init(|| {
-            let text = self.source.replacen(MODE_LINE, &format!("local TRUST = '{trust}'"), 1);
+            let text = self.source.replacen(TRUST_MODE_LINE, &format!("local TRUST = '{trust}'"), 1);
             ScriptText { hash: redis::Script::new(&text).get_hash().to_owned(), text }
         })
     }

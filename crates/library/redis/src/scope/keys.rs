@@ -9,9 +9,9 @@ use crate::VoterLists;
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Keys {
     pub(crate) lists: Arc<VoterLists>,
-    texts: String,
-    /// The offset in `texts` at which each key or name begins, followed by the total length.
-    bounds: [usize; 7],
+    concatenated_names: String,
+    /// The offset in `concatenated_names` at which each key or name begins, followed by the total length.
+    name_offsets: [usize; 7],
 }
 
 #[derive(Clone, Copy)]
@@ -27,11 +27,12 @@ pub(crate) struct KeyNames<'a> {
 }
 
 impl Keys {
-    pub(crate) fn new(lists: Arc<VoterLists>, texts: KeyNames<'_>) -> Self {
-        let KeyNames { election, memory, group, record, lease, notification } = texts;
-        let texts = [election, memory, group, record, lease, notification];
-        let bounds = std::array::from_fn(|before| texts[..before].iter().map(|text| text.len()).sum());
-        Self { lists, texts: texts.concat(), bounds }
+    pub(crate) fn new(lists: Arc<VoterLists>, concatenated_names: KeyNames<'_>) -> Self {
+        let KeyNames { election, memory, group, record, lease, notification } = concatenated_names;
+        let concatenated_names = [election, memory, group, record, lease, notification];
+        let name_offsets =
+            std::array::from_fn(|before| concatenated_names[..before].iter().map(|text| text.len()).sum());
+        Self { lists, concatenated_names: concatenated_names.concat(), name_offsets }
     }
 
     pub(crate) fn election(&self) -> &str {
@@ -59,6 +60,6 @@ impl Keys {
     }
 
     fn text(&self, index: usize) -> &str {
-        &self.texts[self.bounds[index]..self.bounds[index + 1]]
+        &self.concatenated_names[self.name_offsets[index]..self.name_offsets[index + 1]]
     }
 }

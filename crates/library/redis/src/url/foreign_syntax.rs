@@ -6,7 +6,7 @@
 use crate::naming::InvalidText;
 
 /// The longest invalid address for which a corrected URL is suggested. Enough for nine host names of maximum length.
-const LIMIT_BYTES: usize = 8 * 1024;
+const MAX_BYTES_FOR_URL_SUGGESTION: usize = 8 * 1024;
 
 /// Strips the surrounding whitespace and quotes that an environment file may leave on a value.
 pub(super) fn strip_quotes(text: &str) -> &str {
@@ -17,7 +17,7 @@ pub(super) fn strip_quotes(text: &str) -> &str {
 
 /// Suggests the URL to write, if an invalid text matches the address syntax of another Redis client.
 pub(super) fn advice(text: &str) -> Option<InvalidText> {
-    if text.is_empty() || text.len() > LIMIT_BYTES {
+    if text.is_empty() || text.len() > MAX_BYTES_FOR_URL_SUGGESTION {
         return None;
     }
     let is_scheme = |word: &str| word.bytes().all(|b| b.is_ascii_alphanumeric() || b"+-".contains(&b));

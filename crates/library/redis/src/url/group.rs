@@ -7,14 +7,17 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use url::Url;
 
 use super::query::{Options, is_on, merge_option};
-use super::{DEFAULT_PORT, bracketed, credentials, database, decoded, invalid_url, literal, network};
+use super::{
+    DEFAULT_PORT, bracket_if_ipv6, credentials, database, invalid_url, literal_password, network,
+    percent_decode_non_empty,
+};
 use crate::naming::InvalidText;
 use crate::settings::{Address, Credentials, Endpoint, Group};
 
 const SENTINEL_PORT: u16 = 26379;
 /// The maximum number of hosts in a URL. Each host is queried at every renewal.
 const MAX_MEMBERS: usize = 15;
-const ENCODED_IN_NAME: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
+const PERCENT_ENCODED_IN_PRIMARY_NAME: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 const SYNTAX_ADVICE: &str = "write redis+sentinel://s1:26379,s2:26379,s3:26379/NAME or redis+cluster://n1:6379,n2:6379,n3:6379, \
                    and percent-encode `/`, `?`, `#` and `@` in a password";
 
@@ -33,19 +36,19 @@ pub(super) fn parse(text: &str) -> Option<Result<(Endpoint, Credentials), Invali
 
 /// Whether a URL has a comma among its hosts.
 pub(super) fn lists_hosts(text: &str) -> bool {
-    text.split_once("://").is_some_and(|(_, rest)| parts(rest).1.contains(','))
+    text.split_once("://").is_some_and(|(_, rest)| split_login_hosts_and_rest(rest).1.contains(','))
 }
 
 /// Splits the text after the scheme into three parts: user and password with the `@`, the hosts, and the
 /// rest.
-fn parts(text: &str) -> (&str, &str, &str) {
+fn split_login_hosts_and_rest(text: &str) -> (&str, &str, &str) {
     let (authority, rest) = text.split_at(text.find(['/', '?', '#']).unwrap_or(text.len()));
     let (login, hosts) = authority.split_at(authority.rfind('@').map_or(0, |at| at + 1));
     (login, hosts, rest)
 }
 
 fn read(text: &str, are_sentinels: bool, is_tls: bool) -> Result<(Endpoint, Credentials), InvalidText> {
-    let (login, hosts, rest) = parts(text);
+    let (login, hosts, rest) = split_login_hosts_and_rest(text);
     let members = members(hosts, if are_sentinels { SENTINEL_PORT } else { DEFAULT_PORT })?;
     let url = Url::parse(&format!("redis://{login}host{rest}")).ok();
     // An `@` in the path means that a password has an unencoded `/`, so the apparent hosts are part of the
@@ -65,7 +68,8 @@ fn read(text: &str, are_sentinels: bool, is_tls: bool) -> Result<(Endpoint, Cred
                 "write a `?` before the first option",
             );
         }
-        let Some(name) = decoded(name)?.filter(|name| !name.contains(char::is_control)) else {
+        let Some(name) = percent_decode_non_empty(name)?.filter(|name| !name.contains(char::is_control))
+        else {
             return invalid_url(
                 "does not say which primary the Sentinels watch",
                 "add its name, as in `sentinel monitor NAME`: redis+sentinel://s1:26379,s2:26379,s3:26379/NAME",
@@ -89,7 +93,7 @@ fn read(text: &str, are_sentinels: bool, is_tls: bool) -> Result<(Endpoint, Cred
         Group { primary_name, members, members_use_tls, servers_use_tls: is_tls, tls: options.tls()? };
     let credentials = Credentials {
         sentinel_username: options.get("sentinel_username").map(str::to_owned),
-        sentinel_password: literal(options.get("sentinel_password").map(str::to_owned))?,
+        sentinel_password: literal_password(options.get("sentinel_password").map(str::to_owned))?,
         ..credentials(&url, &options)?
     };
     Ok((Endpoint { address: Address::Group(Box::new(group)), database }, credentials))
@@ -129,11 +133,11 @@ impl Group {
         let product = if self.servers_use_tls { "rediss" } else { "redis" };
         let kind = if self.primary_name.is_some() { "sentinel" } else { "cluster" };
         let hosts: Vec<_> =
-            self.members.iter().map(|(host, port)| format!("{}:{port}", bracketed(host))).collect();
+            self.members.iter().map(|(host, port)| format!("{}:{port}", bracket_if_ipv6(host))).collect();
         let mut url = format!("{product}+{kind}://{login}{}", hosts.join(","));
         // Writing to a string does not fail.
         if let Some(name) = &self.primary_name {
-            let _ = write!(url, "/{}", utf8_percent_encode(name, ENCODED_IN_NAME));
+            let _ = write!(url, "/{}", utf8_percent_encode(name, PERCENT_ENCODED_IN_PRIMARY_NAME));
         }
         if database != 0 {
             let _ = write!(url, "/{database}");
@@ -176,13 +180,13 @@ mod tests {
     fn sentinel_credentials_are_parsed_separately() {
         let text = "redis+sentinel://u:p@a/main?sentinel_username=s&sentinel_password=q%2C";
         let credentials = Endpoint::parse(text).unwrap().1;
-        let literal = |text| Some(PasswordSource::Literal(Secret::new(text)));
+        let literal_password = |text| Some(PasswordSource::Literal(Secret::new(text)));
         assert_eq!(
             (credentials.username.as_deref(), credentials.password.clone()),
-            (Some("u"), literal("p"))
+            (Some("u"), literal_password("p"))
         );
         let theirs = credentials.for_sentinels();
-        assert_eq!((theirs.username.as_deref(), theirs.password), (Some("s"), literal("q,")));
+        assert_eq!((theirs.username.as_deref(), theirs.password), (Some("s"), literal_password("q,")));
     }
 
     #[test]

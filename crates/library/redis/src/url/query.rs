@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use super::{decoded, invalid_url};
+use super::{invalid_url, percent_decode_non_empty};
 use crate::naming::InvalidText;
 use crate::settings::{TlsIdentity, TlsSettings};
 
 /// Options for the timeouts, retries, pools, caches and data types of another client. Quorate ignores these
 /// options.
-const IGNORED: [&str; 27] = [
+const IGNORED_OPTIONS: [&str; 27] = [
     "cache_enabled",
     "cache_max_size",
     "cache_policy",
@@ -44,7 +44,7 @@ const IGNORED: [&str; 27] = [
 /// TLS 1.2 as Python's `ssl.TLSVersion` numbers it: the oldest version that Quorate speaks.
 const TLS_1_2: i32 = 0x0303;
 /// `ssl.TLSVersion.MINIMUM_SUPPORTED`.
-const ANY_TLS: i32 = -2;
+const MINIMUM_SUPPORTED_TLS_VERSION: i32 = -2;
 /// The longest name of an unknown option that an error quotes. Every real option has a shorter name.
 const NAME_LIMIT_BYTES: usize = 40;
 
@@ -69,10 +69,10 @@ impl Options {
         let mut may_be_password = query.contains('@');
         for (pair, number) in query.split('&').filter(|pair| !pair.is_empty()).zip(1_usize..) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            let value = decoded(&value.replace('+', " "))?;
+            let value = percent_decode_non_empty(&value.replace('+', " "))?;
             match (classify_option(name, value.as_deref().unwrap_or_default(), is_tls), value) {
                 (OptionHandling::Unknown, _) => {
-                    return unknown(name, number, may_be_password || !pair.contains('='));
+                    return unknown_option_error(name, number, may_be_password || !pair.contains('='));
                 }
                 (OptionHandling::Ignored, _) | (_, None) => {}
                 _ if name.starts_with("ssl_") && !is_tls => {
@@ -140,7 +140,7 @@ fn conflicting_values_error<T>(name: &str) -> Result<T, InvalidText> {
     invalid_url(&format!("has two different values for {name}"), "remove one of the two")
 }
 
-fn unknown<T>(name: &str, number: usize, may_be_password: bool) -> Result<T, InvalidText> {
+fn unknown_option_error<T>(name: &str, number: usize, may_be_password: bool) -> Result<T, InvalidText> {
     let is_plain = (1..=NAME_LIMIT_BYTES).contains(&name.len())
         && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
     let which =
@@ -189,7 +189,9 @@ fn classify_option(name: &str, value: &str, is_tls: bool) -> OptionHandling {
             "Quorate always checks the name in the server's certificate",
             "remove the option; if that name is not the host, give it as server_name (tls.serverName)",
         ),
-        "ssl_min_version" if matches!(value.parse(), Ok(ANY_TLS | 0..=TLS_1_2)) => Ignored,
+        "ssl_min_version" if matches!(value.parse(), Ok(MINIMUM_SUPPORTED_TLS_VERSION | 0..=TLS_1_2)) => {
+            Ignored
+        }
         "ssl_min_version" | "ssl_ciphers" => Refused(
             "Quorate offers TLS 1.2 and 1.3 with a fixed list of ciphers",
             "remove the option, and set tls-protocols or tls-ciphers on the server",
@@ -216,7 +218,7 @@ fn classify_option(name: &str, value: &str, is_tls: bool) -> OptionHandling {
             "Quorate does not support callbacks for logging in",
             "give a URL without it, and password_file (auth.passwordFile), which may change at any time",
         ),
-        _ if IGNORED.contains(&name) => Ignored,
+        _ if IGNORED_OPTIONS.contains(&name) => Ignored,
         _ => Unknown,
     }
 }

@@ -35,7 +35,7 @@ pub(crate) struct Dispatcher {
 }
 
 /// A renewal's place in the queue. Hold the ticket until the renewal has finished, or drop it to cancel the renewal.
-pub(crate) struct Ticket {
+pub(crate) struct RenewalTicket {
     dispatcher: Arc<Dispatcher>,
     position: Position,
     state: Arc<RenewalState>,
@@ -80,13 +80,13 @@ impl Dispatchers {
 }
 
 impl Dispatcher {
-    pub(crate) fn enqueue(self: &Arc<Self>, due: RenewalSchedule) -> Ticket {
+    pub(crate) fn enqueue(self: &Arc<Self>, due: RenewalSchedule) -> RenewalTicket {
         let state = Arc::<RenewalState>::default();
         let (position, is_first) = self.admission.policy().add_renewal(self.queue, due, Arc::clone(&state));
         if is_first {
             self.head_changed.notify_one();
         }
-        Ticket { dispatcher: Arc::clone(self), position, state }
+        RenewalTicket { dispatcher: Arc::clone(self), position, state }
     }
 }
 
@@ -97,7 +97,7 @@ impl Drop for Dispatcher {
     }
 }
 
-impl Ticket {
+impl RenewalTicket {
     pub(crate) fn may_run(&self) -> bool {
         self.state.may_run.load(Ordering::Acquire)
     }
@@ -116,7 +116,7 @@ impl Ticket {
     }
 }
 
-impl Drop for Ticket {
+impl Drop for RenewalTicket {
     fn drop(&mut self) {
         self.dispatcher.admission.policy().end_renewal(self.dispatcher.queue, self.position);
     }

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn queue_is_round_robin_across_names_and_fifo_within() {
+    fn queue_is_round_robin_across_names_and_fifo_per_name() {
         let mut queue = FairQueue::default();
         for (name, item) in [(1, "a1"), (1, "a2"), (1, "a3"), (2, "b1"), (3, "c1"), (2, "b2")] {
             queue.push(name, item);

@@ -84,7 +84,7 @@ impl<W: Work> Driver<W> {
     ) -> Option<FollowUp> {
         match *operation {
             Operation::Observe { .. } => {
-                let reading = match self.core.shares_poll(voter) {
+                let reading = match self.core.instance_for_shared_poll(voter) {
                     Some(memory) => {
                         self.in_flight.share_poll(voter, memory, self.timing().observe_interval)?
                     }

@@ -108,7 +108,7 @@ impl DebugLog {
                 WaitEstimate { is_held: false, .. } => {
                     Some("waiting for voters to become old enough to vote")
                 }
-                WaitEstimate { held_at: None, .. } => {
+                WaitEstimate { blocked_voter: None, .. } => {
                     Some("waiting for the lock of another client to expire")
                 }
                 WaitEstimate { is_overdue: true, .. } => {

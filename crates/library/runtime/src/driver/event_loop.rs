@@ -89,12 +89,12 @@ pub(crate) async fn run<W: Work>(mut event_loop: Box<EventLoop<W>>) -> Result<()
         let woken = tokio::select! {
             biased;
             completed = driver.in_flight.next() => WakeReason::Responded(completed),
-            desired = inbox.changed() => WakeReason::Desired(desired),
+            desired = inbox.changed() => WakeReason::DesiredStateChanged(desired),
             reason = poll_fn(|context| driver.leadership.poll_work_stopped(context)) => WakeReason::WorkStopped(reason),
             () = &mut cancelled, if accepts_shutdown => WakeReason::Shutdown,
             () = driver.poll_duty.poll_needed() => WakeReason::Recheck,
             due = driver.admission_state.wait(timer, &next), if spin_permit.is_none() => due.map_err(ElectionError::Timer)?,
-            event = driver.queueing.next(), if accepts_notifications => WakeReason::Turn(event),
+            event = driver.queueing.next(), if accepts_notifications => WakeReason::LockQueueChanged(event),
             notification = notifications.next(), if accepts_notifications => WakeReason::Notified(notification),
             // A task that spins needs no timer. Setting the kernel's timer takes as long as sending a request.
             () = task::yield_to_others(), if spin_permit.is_some() => if from.is_before(until) { continue } else { WakeReason::Timer },
@@ -103,12 +103,12 @@ pub(crate) async fn run<W: Work>(mut event_loop: Box<EventLoop<W>>) -> Result<()
         let Some(woken) = driver.admit(woken, &next, inbox) else { continue };
         // The campaign delay (`defer`) can change without waking the task, so check it now. Skip the check if a
         // desired state woke the task: that state may be older, and would overwrite the new delay.
-        if !matches!(woken, WakeReason::Desired(_))
+        if !matches!(woken, WakeReason::DesiredStateChanged(_))
             && let Some(by) = inbox.take_defer_update()
         {
             driver.apply_defer(by);
         }
-        if matches!(woken, WakeReason::Desired(_) | WakeReason::Shutdown) {
+        if matches!(woken, WakeReason::DesiredStateChanged(_) | WakeReason::Shutdown) {
             driver.handle_owner_request(woken, inbox.take_resignations());
             continue;
         }

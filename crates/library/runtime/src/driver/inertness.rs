@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_proto::{
     Candidate, FORMAT, Mismatch, Now, RecordLocation, ResetKind, TRUST_REMEDY, Term, VoterIndex,
-    trust_of_format, whole_ms,
+    trust_mode_of_stored_format, whole_ms,
 };
 
 use super::observations;
@@ -16,7 +16,7 @@ use crate::status::InertReason;
 
 /// The last reported reasons why this candidate cannot be elected until an operator intervenes.
 #[derive(Default)]
-pub(super) struct Inertness {
+pub(super) struct ReportedInertReasons {
     mismatch: Option<Box<MismatchedSetting>>,
     /// A majority of voters lost its data, and `onEpochReset` forbids starting a new epoch of terms.
     is_halted: bool,
@@ -39,7 +39,7 @@ impl From<Mismatch> for MismatchedSetting {
     }
 }
 
-impl Inertness {
+impl ReportedInertReasons {
     pub(super) fn has_mismatch(&self) -> bool {
         self.mismatch.is_some()
     }
@@ -105,7 +105,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
     let name = reporter.voters.name(voter);
     let format = reporter.voters.foreign_format(voter);
     let ours = core.trust_servers();
-    if let Some(theirs) = format.and_then(trust_of_format).filter(|&theirs| theirs != ours) {
+    if let Some(theirs) = format.and_then(trust_mode_of_stored_format).filter(|&theirs| theirs != ours) {
         reporter.publish_foreign_record(Some(ForeignRecord::Trust { theirs, ours }));
         reporter.log_rate_limited(("lock", "format"), now.at, || {
             tracing::error!(target: ACTIONS_TARGET, %election, voter = name,

@@ -22,15 +22,15 @@ pub(super) enum WakeReason {
     WorkStopped(EndReason),
     Notified(Box<Notification>),
     /// An update from the queue of a lock's waiters.
-    Turn(Box<Event>),
-    Desired(DesiredState),
+    LockQueueChanged(Box<Event>),
+    DesiredStateChanged(DesiredState),
     Resign(Resignation),
     Shutdown,
     Timer,
     /// The core has nothing to do, but a deadline of the leadership has passed or the next wait may have changed.
     Recheck,
     /// The task has received the admission permit that it was waiting for.
-    Permitted,
+    PermitGranted,
 }
 
 impl WakeReason {
@@ -50,14 +50,14 @@ impl<W: Work> Driver<W> {
             }
             WakeReason::Shutdown => self.shut_down(now),
             WakeReason::Notified(notification) => self.on_notification(now, &notification),
-            WakeReason::Turn(event) => self.handle_event_at(now, *event),
-            WakeReason::Desired(desired) => {
+            WakeReason::LockQueueChanged(event) => self.handle_event_at(now, *event),
+            WakeReason::DesiredStateChanged(desired) => {
                 self.apply_desired(desired);
                 self.verify();
             }
             WakeReason::Resign(resignation) => self.on_resignation(resignation),
             WakeReason::Recheck => {}
-            WakeReason::Timer | WakeReason::Permitted => {
+            WakeReason::Timer | WakeReason::PermitGranted => {
                 if self.poll_duty.is_asleep() {
                     self.core.reuse_shared_polls(now.at, |voter| self.in_flight.known(voter));
                 }
@@ -88,7 +88,7 @@ impl<W: Work> Driver<W> {
         if matches!(&completed.reply.response, VoterResponse::Observed(observed) if observed.uptime.is_some())
             && let Some(known) = self.in_flight.known(completed.sent.voter)
         {
-            self.core.share_outage(&known);
+            self.core.record_known_outage(&known);
         }
         let CompletedRequest { sent, reply: Reply { response, received, .. } } = completed;
         self.debug_log.response(completed, self.core.is_electing(), &self.reporter);

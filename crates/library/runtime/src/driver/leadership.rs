@@ -27,7 +27,7 @@ pub(super) struct Leadership<W> {
     /// The term of an ended leadership whose release has yet to be reported as acknowledged or timed out at every voter.
     releasing_term: Option<Term>,
     /// The cooldown of a requested resignation, until the leadership has ended.
-    resigning: Option<Cooldown>,
+    resignation_cooldown: Option<Cooldown>,
     /// The end of the cooldowns that no operator has requested, as after failed work.
     own_cooldown_ends: Moment,
     /// Whether the leadership is ending because its soft deadline has passed, instead of on request.
@@ -63,7 +63,7 @@ impl<W: Work> Leadership<W> {
             drain_timeout,
             term: None,
             releasing_term: None,
-            resigning: None,
+            resignation_cooldown: None,
             own_cooldown_ends: Moment::default(),
             missed_soft_deadline: false,
             renewals: Renewals::new(ttl),
@@ -84,12 +84,12 @@ impl<W: Work> Leadership<W> {
     }
 
     pub(super) fn is_resigning(&self) -> bool {
-        self.resigning.is_some()
+        self.resignation_cooldown.is_some()
     }
 
     /// Whether the work runs, and nobody has asked to end the leadership.
     pub(super) fn is_steady(&self) -> bool {
-        matches!(self.work_state, WorkState::Running) && self.resigning.is_none()
+        matches!(self.work_state, WorkState::Running) && self.resignation_cooldown.is_none()
     }
 
     pub(super) fn is_work_idle(&self) -> bool {
@@ -102,7 +102,7 @@ impl<W: Work> Leadership<W> {
 
     /// Whether the release has to wait, for the work to stop or for the time that `/verify` has promised.
     pub(super) fn delays_release(&self, core: &Candidate) -> bool {
-        !self.is_work_idle() || core.awaits_release()
+        !self.is_work_idle() || core.is_release_delayed_by_promise()
     }
 
     /// Takes the term of the last ended leadership, once nothing delays its release. Each term is returned
@@ -150,7 +150,7 @@ impl<W: Work> Leadership<W> {
             // After the hard deadline, watchers consider the leadership over, so the term must not resume.
             tracing::warn!(target: ACTIONS_TARGET, election = %reporter.election(), term = claim.term,
                 "a renewal was acknowledged too late to continue: handing over");
-            self.resigning.get_or_insert(NO_COOLDOWN);
+            self.resignation_cooldown.get_or_insert(NO_COOLDOWN);
             return Some(FollowUp::HandOver);
         }
         if !before.is_before_soft_deadline(now.at) && !claim.sealed {
@@ -162,7 +162,7 @@ impl<W: Work> Leadership<W> {
 
     /// Records a request to resign. If there are several requests, the longest cooldown applies.
     pub(super) fn begin_resigning(&mut self, cooldown: Cooldown) {
-        self.resigning = self.resigning.max(Some(cooldown));
+        self.resignation_cooldown = self.resignation_cooldown.max(Some(cooldown));
     }
 
     /// Records a cooldown that an operator cannot cancel.
@@ -175,7 +175,7 @@ impl<W: Work> Leadership<W> {
     /// Removes the cooldowns of operators from the status, and returns what is left of the others.
     pub(super) fn keep_only_own_cooldown(&mut self, reporter: &Reporter) -> Duration {
         let left = self.own_cooldown_ends.observer_elapsed(clock::now().at);
-        if let Some(Cooldown::For(pending)) = &mut self.resigning {
+        if let Some(Cooldown::For(pending)) = &mut self.resignation_cooldown {
             *pending = left.min(*pending);
         }
         reporter.handle.limit_cooldown(self.own_cooldown_ends);
@@ -184,7 +184,7 @@ impl<W: Work> Leadership<W> {
 
     /// Removes the cooldown from a pending resignation, because the candidate was asked to campaign again.
     pub(super) fn cancel_cooldown(&mut self) {
-        self.resigning = self.resigning.map(|_| NO_COOLDOWN);
+        self.resignation_cooldown = self.resignation_cooldown.map(|_| NO_COOLDOWN);
     }
 
     /// Records that the soft deadline forces the next resignation, which is therefore reported as a loss.
@@ -197,7 +197,7 @@ impl<W: Work> Leadership<W> {
         if self.is_leading() {
             return;
         }
-        let end = match self.resigning.take() {
+        let end = match self.resignation_cooldown.take() {
             Some(Cooldown::Indefinite) => None,
             Some(Cooldown::For(pause)) if !pause.is_zero() => Some(clock::now().at.plus(pause)),
             Some(Cooldown::For(_)) | None => return,

@@ -11,7 +11,7 @@ pub(super) struct LockQueueing(Option<Box<LockQueueClient>>);
 
 /// Whether a candidate holds the lease, wants it, or neither.
 #[derive(Clone, Copy)]
-pub(super) enum Interest {
+pub(super) enum LeaseInterest {
     Holds,
     Wants,
     None,
@@ -37,18 +37,18 @@ impl LockQueueing {
     /// waiter can prepare while the holder works.
     pub(super) fn update_membership(
         &mut self,
-        interest: Interest,
+        interest: LeaseInterest,
         core: &Candidate,
         reporter: &Reporter,
     ) -> Option<Event> {
         let queue_client = self.0.as_mut()?;
         match interest {
-            Interest::Holds => {
+            LeaseInterest::Holds => {
                 queue_client.record_held(reporter.election());
                 queue_client.leave()
             }
-            Interest::None => queue_client.leave(),
-            Interest::Wants if queue_client.is_waiting_for_turn() => {
+            LeaseInterest::None => queue_client.leave(),
+            LeaseInterest::Wants if queue_client.is_waiting_for_turn() => {
                 let term = if reporter.handle.is_taken() {
                     None
                 } else {
@@ -59,12 +59,12 @@ impl LockQueueing {
                 queue_client.record_free(term, core.settings().timing.standby_interval * 3 / 2);
                 None
             }
-            Interest::Wants
+            LeaseInterest::Wants
                 if !reporter.is_try_lock() && !core.is_electing() && reporter.handle.is_taken() =>
             {
                 queue_client.wait()
             }
-            Interest::Wants => None,
+            LeaseInterest::Wants => None,
         }
     }
 

@@ -28,7 +28,7 @@ impl<W: Work> Driver<W> {
     /// Starts the protocol core, or postpones the start until the candidate has an admission permit.
     pub(super) fn begin(&mut self, desired: DesiredState) {
         if !self.take_permit(clock::now().at) {
-            return self.admission_state.postpone(WakeReason::Desired(desired));
+            return self.admission_state.postpone(WakeReason::DesiredStateChanged(desired));
         }
         self.apply_desired(desired);
         self.handle_wake(clock::now(), WakeReason::Timer);
@@ -51,7 +51,7 @@ impl<W: Work> Driver<W> {
         let Some(permit_wait) = self.admission_state.stop_waiting() else {
             return self.handle_wake(now, woken);
         };
-        if matches!(woken, WakeReason::Permitted) {
+        if matches!(woken, WakeReason::PermitGranted) {
             let waited = now.at.leader_elapsed(permit_wait.since);
             self.debug_log.admitted(waited, self.leadership.is_leading(), &self.reporter);
         }
@@ -75,11 +75,11 @@ impl<W: Work> Driver<W> {
             WakeReason::Timer => {
                 !self.poll_duty.is_shared_poller() && self.polls_can_wait_until(now).is_some()
             }
-            WakeReason::Responded(_) | WakeReason::Notified(_) | WakeReason::Turn(_) => {
+            WakeReason::Responded(_) | WakeReason::Notified(_) | WakeReason::LockQueueChanged(_) => {
                 self.is_idle_standby(now)
             }
-            WakeReason::Desired(desired) => desired.campaign && self.is_idle_standby(now),
-            WakeReason::Permitted
+            WakeReason::DesiredStateChanged(desired) => desired.campaign && self.is_idle_standby(now),
+            WakeReason::PermitGranted
             | WakeReason::Recheck
             | WakeReason::WorkStopped(_)
             | WakeReason::Resign(_)
@@ -114,7 +114,7 @@ impl<W: Work> Driver<W> {
     /// While no quorum responds, the permit is kept until the requests time out. The silence may be due to this process's
     /// own load, and polls without a limit would keep that load up.
     pub(super) fn return_permit(&mut self) {
-        if !self.admission_state.has_permit() || self.core.is_electing() || self.is_fresh_try_lock() {
+        if !self.admission_state.has_permit() || self.core.is_electing() || self.is_newly_started_try_lock() {
             return;
         }
         if !self.core.list().for_leases().can_block_quorum(self.in_flight.pending_voters()) {
@@ -124,7 +124,7 @@ impl<W: Work> Driver<W> {
 
     /// Whether the candidate is a try-lock that has just started. It keeps its admission permit between
     /// attempts, or it would spend its short time limit waiting for the next permit.
-    fn is_fresh_try_lock(&self) -> bool {
+    fn is_newly_started_try_lock(&self) -> bool {
         let is_recent = |started| {
             clock::now().at.leader_elapsed(started) < self.timing().voter_timeout * TRY_LOCK_ROUND_TRIPS
         };
@@ -144,7 +144,7 @@ impl<W: Work> Driver<W> {
                 let due =
                     RenewalSchedule { at: until, deadline, renew_interval: self.timing().renew_interval };
                 self.admission_state.queue_renewal(due, now);
-                self.admission_state.recheck_at = self.watched_deadline(now);
+                self.admission_state.recheck_at = self.next_subscriber_event_at(now);
             }
             _ => self.admission_state.pacing.cancel(),
         }
@@ -169,7 +169,7 @@ impl<W: Work> Driver<W> {
 
     /// When subscribers are due their next event: at the soft deadline, or else at the end of the validity.
     /// `None` without subscribers, because all other readers compare the deadlines with the clock.
-    fn watched_deadline(&self, now: Moment) -> Option<Moment> {
+    fn next_subscriber_event_at(&self, now: Moment) -> Option<Moment> {
         if !self.reporter.handle.is_watched() {
             return None;
         }
@@ -188,7 +188,7 @@ impl<W: Work> Driver<W> {
         inbox: &InboxReader,
     ) -> Option<WakeReason> {
         let is_shed = self.admission_state.pacing.is_shed();
-        let is_only_signal = matches!(woken, WakeReason::Desired(_) | WakeReason::Recheck);
+        let is_only_signal = matches!(woken, WakeReason::DesiredStateChanged(_) | WakeReason::Recheck);
         if is_shed && self.postpones_while_shed(&woken, wait) {
             if !is_only_signal && let Some(shed) = &mut self.admission_state.shed {
                 shed.postponed.push(woken);
@@ -197,7 +197,10 @@ impl<W: Work> Driver<W> {
         }
         if let Some(shed) = self.admission_state.shed.take() {
             // Apply the desired state and resignations first, so that the candidate does not lead a paused election.
-            self.handle_owner_request(WakeReason::Desired(inbox.take_desired()), inbox.take_resignations());
+            self.handle_owner_request(
+                WakeReason::DesiredStateChanged(inbox.take_desired()),
+                inbox.take_resignations(),
+            );
             for postponed in shed.postponed {
                 self.handle_or_postpone(clock::now(), postponed);
             }
@@ -235,7 +238,7 @@ impl<W: Work> Driver<W> {
         let begin = || {
             Box::new(ShedState {
                 wait: *wait,
-                limit: shed_limit(now.at, ttl),
+                limit: random_shedding_deadline(now.at, ttl),
                 defers_shutdown,
                 postponed: Vec::new(),
             })
@@ -254,7 +257,7 @@ impl<W: Work> Driver<W> {
         } else if self.poll_duty.has_to_poll() {
             return false;
         }
-        self.admission_state.recheck_at = self.watched_deadline(now.at).or(Some(limit));
+        self.admission_state.recheck_at = self.next_subscriber_event_at(now.at).or(Some(limit));
         now.at.is_before(limit)
     }
 
@@ -299,7 +302,7 @@ impl<W: Work> Driver<W> {
 
 /// Until when overload may postpone a leader's events. The time is random, because hundreds of leaders are
 /// postponed together.
-fn shed_limit(now: Moment, ttl: Duration) -> Moment {
+fn random_shedding_deadline(now: Moment, ttl: Duration) -> Moment {
     let spread = ttl * (MAX_SHED_TTLS - 1);
     now.plus(ttl + Duration::from_nanos_u128(u128::from(random::u64_with_fallback()) % spread.as_nanos()))
 }

@@ -5,25 +5,25 @@ use std::sync::Arc;
 use quorate_host::alarm;
 use quorate_proto::Moment;
 
-use crate::admission::{Admission, Dispatcher, RenewalSchedule, Ticket};
+use crate::admission::{Admission, Dispatcher, RenewalSchedule, RenewalTicket};
 
 #[derive(Default)]
-pub(super) struct Pacing {
+pub(super) struct RenewalPacing {
     /// The task that wakes leaders for their renewals. Looked up at the first renewal, so a short lock never needs it.
     dispatcher: Option<Arc<Dispatcher>>,
-    next: Option<Queued>,
+    next: Option<QueuedRenewal>,
     /// The renewal that is waiting for a quorum to respond.
-    running: Option<Ticket>,
+    running: Option<RenewalTicket>,
 }
 
-struct Queued {
-    ticket: Ticket,
+struct QueuedRenewal {
+    ticket: RenewalTicket,
     requested: RenewalSchedule,
     /// The time by which the queue orders the renewal.
     at: Moment,
 }
 
-impl Pacing {
+impl RenewalPacing {
     /// Queues the next renewal in place of the previous one. If no dispatcher can start, the leader stays on its own timer.
     pub(super) fn schedule(&mut self, admission: &Admission, requested: RenewalSchedule, now: Moment) {
         let at = match &self.next {
@@ -44,14 +44,15 @@ impl Pacing {
             self.dispatcher = admission.dispatcher().ok();
         }
         let enqueue = |dispatcher: &Arc<Dispatcher>| dispatcher.enqueue(RenewalSchedule { at, ..requested });
-        self.next = self.dispatcher.as_ref().map(enqueue).map(|ticket| Queued { ticket, requested, at });
+        self.next =
+            self.dispatcher.as_ref().map(enqueue).map(|ticket| QueuedRenewal { ticket, requested, at });
     }
 
     pub(super) fn cancel(&mut self) {
         self.next = None;
     }
 
-    pub(super) fn ticket(&self) -> Option<&Ticket> {
+    pub(super) fn ticket(&self) -> Option<&RenewalTicket> {
         self.next.as_ref().map(|next| &next.ticket)
     }
 
@@ -62,7 +63,7 @@ impl Pacing {
     /// Marks the queued renewal as running. Returns whether it had been postponed because of overload.
     pub(super) fn start(&mut self) -> bool {
         self.running = self.next.take().map(|next| next.ticket);
-        self.running.as_ref().is_some_and(Ticket::was_shed)
+        self.running.as_ref().is_some_and(RenewalTicket::was_shed)
     }
 
     /// Ends the running renewal, if there is one and `has_quorum_responded` returns true.
@@ -90,7 +91,7 @@ mod tests {
             deadline,
             renew_interval: Duration::from_hours(1),
         };
-        let mut leaders: Vec<_> = (0..1000).map(|_| Pacing::default()).collect();
+        let mut leaders: Vec<_> = (0..1000).map(|_| RenewalPacing::default()).collect();
         for (number, leader) in (0..).zip(&mut leaders) {
             leader.schedule(&admission, due(number, now), from);
         }

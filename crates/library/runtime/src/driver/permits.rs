@@ -10,9 +10,11 @@ use quorate_host::clock;
 use quorate_proto::{Moment, VoterResponse};
 
 use super::inputs::WakeReason;
-use super::pacing::Pacing;
+use super::pacing::RenewalPacing;
 use super::schedule::NextWait;
-use crate::admission::{Admission, LatencySample, Load, Permit, QueuedPermit, RenewalSchedule, Ticket};
+use crate::admission::{
+    Admission, LatencySample, Load, Permit, QueuedPermit, RenewalSchedule, RenewalTicket,
+};
 use crate::control::DesiredState;
 use crate::in_flight::CompletedRequest;
 
@@ -25,7 +27,7 @@ pub(crate) struct AdmissionState {
     /// When the lock request got its first permit. `None` for an election, and once that permit has been returned.
     started: Option<Moment>,
     permit_wait: Option<Box<PermitWait>>,
-    pub(super) pacing: Pacing,
+    pub(super) pacing: RenewalPacing,
     /// When a leader in the renewal queue has to wake without losing its place.
     pub(super) recheck_at: Option<Moment>,
     pub(super) shed: Option<Box<ShedState>>,
@@ -122,7 +124,7 @@ impl AdmissionState {
     pub(super) fn postpone(&mut self, woken: WakeReason) {
         let Some(permit_wait) = &mut self.permit_wait else { return };
         match woken {
-            WakeReason::Desired(desired) => permit_wait.desired = Some(desired),
+            WakeReason::DesiredStateChanged(desired) => permit_wait.desired = Some(desired),
             // Drop the timer event: the core runs anyway when the permit arrives.
             WakeReason::Timer => {}
             other => permit_wait.others.push(other),
@@ -148,9 +150,9 @@ impl AdmissionState {
             biased;
             Some(permit) = permit => {
                 self.permit = Some(permit);
-                Ok(WakeReason::Permitted)
+                Ok(WakeReason::PermitGranted)
             }
-            Some(()) = OptionFuture::from(ticket.map(Ticket::ready)) => {
+            Some(()) = OptionFuture::from(ticket.map(RenewalTicket::ready)) => {
                 self.was_shed = self.pacing.start();
                 Ok(WakeReason::Timer)
             }
@@ -195,10 +197,13 @@ impl PermitWait {
     ///
     /// The desired state comes first, so that the candidate does not lead during a pause. Responses come before the next polls.
     pub(super) fn into_events(self, last: WakeReason) -> impl Iterator<Item = WakeReason> {
-        let desired =
-            if matches!(last, WakeReason::Desired(_)) { None } else { self.desired.map(WakeReason::Desired) };
+        let desired = if matches!(last, WakeReason::DesiredStateChanged(_)) {
+            None
+        } else {
+            self.desired.map(WakeReason::DesiredStateChanged)
+        };
         let (before, after) = match last {
-            WakeReason::Permitted => (None, Some(last)),
+            WakeReason::PermitGranted => (None, Some(last)),
             urgent => (Some(urgent), None),
         };
         desired.into_iter().chain(before).chain(self.others).chain(after)

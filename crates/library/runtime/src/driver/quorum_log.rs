@@ -10,11 +10,11 @@ use crate::metrics_sink::MetricEvent;
 use crate::voter_health::MIN_LOG_INTERVAL;
 
 /// How many changes within [`MIN_LOG_INTERVAL`] are logged at once: two outages and their ends.
-const MAX_BURST: usize = 4;
+const MAX_LOG_BURST: usize = 4;
 
 #[derive(Debug, Default)]
 pub(super) struct QuorumLog {
-    logged: Option<bool>,
+    logged_quorum_state: Option<bool>,
     /// The times of the lines that were logged within the last [`MIN_LOG_INTERVAL`].
     recent_log_times: VecDeque<Moment>,
 }
@@ -22,7 +22,7 @@ pub(super) struct QuorumLog {
 impl QuorumLog {
     /// Whether the most recently logged state is that a quorum responds.
     pub(super) fn has_logged_quorum(&self) -> bool {
-        self.logged == Some(true)
+        self.logged_quorum_state == Some(true)
     }
 
     /// Reports whether a quorum of the `asked` voters responds, if the state has changed.
@@ -56,17 +56,18 @@ impl QuorumLog {
     /// Whether to log the quorum's state now. After too many changes, a state is logged only if it outlasts
     /// the rate limit. At startup a missing quorum is not logged until all voters have been `all_polled` once.
     fn is_due(&mut self, now: Moment, is_quorate: bool, all_polled: bool) -> bool {
-        let is_too_early = self.logged.is_none() && !is_quorate && !all_polled;
-        if self.logged == Some(is_quorate) || is_too_early {
+        let is_too_early = self.logged_quorum_state.is_none() && !is_quorate && !all_polled;
+        if self.logged_quorum_state == Some(is_quorate) || is_too_early {
             return false;
         }
-        self.recent_log_times.retain(|&logged| now.leader_elapsed(logged) < MIN_LOG_INTERVAL);
-        if self.recent_log_times.len() >= MAX_BURST {
+        self.recent_log_times
+            .retain(|&logged_quorum_state| now.leader_elapsed(logged_quorum_state) < MIN_LOG_INTERVAL);
+        if self.recent_log_times.len() >= MAX_LOG_BURST {
             return false;
         }
         self.recent_log_times.reserve_exact(1);
         self.recent_log_times.push_back(now);
-        self.logged = Some(is_quorate);
+        self.logged_quorum_state = Some(is_quorate);
         true
     }
 }
@@ -82,8 +83,9 @@ mod tests {
         let at = |tenths: u32| Moment::default().plus(Duration::from_millis(100) * tenths);
         assert!(!log.is_due(at(0), false, false), "not all were asked");
         // The state flips every half second, for six seconds.
-        let logged = (0..12).filter(|&turn| log.is_due(at(5 * turn), turn % 2 == 0, true)).count();
-        assert_eq!((logged, log.logged), (MAX_BURST, Some(false)));
+        let logged_quorum_state =
+            (0..12).filter(|&turn| log.is_due(at(5 * turn), turn % 2 == 0, true)).count();
+        assert_eq!((logged_quorum_state, log.logged_quorum_state), (MAX_LOG_BURST, Some(false)));
         assert!(!log.is_due(at(60), true, true));
         assert!(log.is_due(at(120), true, true), "it lasted");
     }

@@ -82,7 +82,7 @@ impl PendingRelease {
         let others: VoterSet = self.sent_to.iter().filter(can_elect).collect();
         core.list()
             .for_leases()
-            .is_quorum(others.intersection(in_flight.voters_within(MAX_NEAR_ROUND_TRIP)))
+            .is_quorum(others.intersection(in_flight.voters_within_round_trip(MAX_NEAR_ROUND_TRIP)))
             .then_some(REMAINING_RELEASES_DELAY)
     }
 
@@ -184,7 +184,7 @@ mod tests {
     use quorate_proto::{Instance, Memory, RecordLocation, ServerRunId};
 
     #[test]
-    fn release_frees_only_member_voters_without_other_holder() {
+    fn voter_can_grant_after_release_only_if_member_without_other_holder() {
         let run = ServerRunId { process: [0; 20], history: [0; 20] };
         let instance = Instance { proposal: 1, time_us: 0, run };
         let observed = |standing, key, holder, released| {

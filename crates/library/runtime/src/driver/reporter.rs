@@ -38,9 +38,9 @@ pub(super) struct Reporter {
 pub(super) struct Obstacles {
     pub(super) is_taken: bool,
     pub(super) is_queued: bool,
-    pub(super) cannot_succeed: bool,
+    pub(super) try_lock_cannot_succeed: bool,
     pub(super) lacks_usable_quorum: bool,
-    pub(super) is_trying: bool,
+    pub(super) is_lock_attempt_running: bool,
 }
 
 /// The log settings of the code that takes a lock through the library. The caller's subscriber is kept
@@ -95,13 +95,19 @@ impl Reporter {
         if std::mem::replace(&mut self.obstacles, obstacles) == obstacles {
             return;
         }
-        let Obstacles { is_taken, is_queued, cannot_succeed, lacks_usable_quorum, is_trying } = obstacles;
+        let Obstacles {
+            is_taken,
+            is_queued,
+            try_lock_cannot_succeed,
+            lacks_usable_quorum,
+            is_lock_attempt_running,
+        } = obstacles;
         self.progress.send_modify(|progress| {
             progress.is_taken = is_taken;
             progress.is_queued = is_queued;
-            progress.cannot_succeed = cannot_succeed;
+            progress.try_lock_cannot_succeed = try_lock_cannot_succeed;
             progress.lacks_usable_quorum = lacks_usable_quorum;
-            progress.is_trying = is_trying;
+            progress.is_lock_attempt_running = is_lock_attempt_running;
         });
     }
 

@@ -6,9 +6,9 @@ use quorate_host::clock;
 use quorate_proto::{Moment, Timing};
 
 use super::Driver;
-use super::lock_queue::Interest;
+use super::lock_queue::LeaseInterest;
 use super::reporter::Obstacles;
-use super::wait_report::cannot_succeed;
+use super::wait_report::try_lock_cannot_succeed;
 use crate::metrics_sink::OperationKind;
 use crate::port::Work;
 
@@ -97,11 +97,11 @@ impl<W: Work> Driver<W> {
 
     fn update_lock_queue(&mut self) {
         let interest = if self.leadership.is_leading() {
-            Interest::Holds
+            LeaseInterest::Holds
         } else if self.is_campaigning() && self.leadership.is_work_idle() {
-            Interest::Wants
+            LeaseInterest::Wants
         } else {
-            Interest::None
+            LeaseInterest::None
         };
         if let Some(event) = self.queueing.update_membership(interest, &self.core, &self.reporter) {
             self.handle_event(event);
@@ -128,10 +128,10 @@ impl<W: Work> Driver<W> {
         let obstacles = Obstacles {
             is_taken: !is_leading && self.reporter.handle.is_taken(),
             is_queued: self.queueing.has_queued_behind_others(),
-            cannot_succeed: wait_estimate
-                .is_some_and(|wait_estimate| cannot_succeed(&wait_estimate, self.timing())),
+            try_lock_cannot_succeed: wait_estimate
+                .is_some_and(|wait_estimate| try_lock_cannot_succeed(&wait_estimate, self.timing())),
             lacks_usable_quorum: self.inertness.has_mismatch() && self.core.lacks_usable_quorum(),
-            is_trying: has_waiting_caller && self.desired.campaign || self.is_lingering(now),
+            is_lock_attempt_running: has_waiting_caller && self.desired.campaign || self.is_lingering(now),
         };
         self.reporter.publish_obstacles(obstacles);
     }
@@ -169,7 +169,7 @@ impl<W: Work> Driver<W> {
     fn next_step(&mut self) -> Option<Moment> {
         let Timing { observe_interval, renew_interval, .. } = *self.timing();
         let may_sleep = self.leadership.is_steady() && renew_interval <= MAX_SLEEP;
-        let settled_until = may_sleep.then(|| self.core.settled_until()).flatten();
+        let settled_until = may_sleep.then(|| self.core.next_non_poll_deadline()).flatten();
         // A throttled process reads responses late, so voters seem silent. Keep polling for the other leaders
         // without waking them: the extra load would make their leases expire.
         if self.poll_duty.is_shared_poller()
@@ -208,6 +208,6 @@ impl<W: Work> Driver<W> {
     fn expects_response_soon(&self, now: Moment) -> bool {
         self.core.is_electing()
             && self.attempts.has_begun_within(MAX_SPIN_TIME, now)
-            && self.core.list().for_leases().is_quorum(self.core.voters_within(MAX_SPIN_TIME))
+            && self.core.list().for_leases().is_quorum(self.core.voters_within_round_trip(MAX_SPIN_TIME))
     }
 }

@@ -9,14 +9,14 @@ use crate::events::{HolderInfo, Leader};
 use crate::waiting::{Wait, seconds};
 
 /// The tolerance for rounding errors: stored waiting times and lease keys are each rounded to milliseconds.
-const ROUNDING: Duration = Duration::from_millis(5);
+const ROUNDING_TOLERANCE: Duration = Duration::from_millis(5);
 
 /// Remembers which ongoing waits have been reported, so that each wait is logged once.
 #[derive(Debug, Default)]
 pub(super) struct WaitReport {
     /// Whether the published wait is for a holder's lease. `None` if no wait is published.
     published_is_held: Option<bool>,
-    logged_young_voters: bool,
+    logged_recently_started_voters: bool,
     logged_silent_holder: bool,
 }
 
@@ -59,7 +59,7 @@ impl WaitReport {
         // While there is a leader, a recently started voter may be the last to become eligible, but that
         // voter delays no election.
         let is_young = !wait_estimate.is_held && !reporter.handle.has_leader(now);
-        let is_change = !std::mem::replace(&mut self.logged_young_voters, is_young) && is_young;
+        let is_change = !std::mem::replace(&mut self.logged_recently_started_voters, is_young) && is_young;
         let election = reporter.election();
         let ttl_ms = whole_ms(core.settings().timing.ttl);
         let wait_ms = whole_ms(wait_estimate.wait);
@@ -80,7 +80,8 @@ impl WaitReport {
             && wait_estimate.is_overdue
             && !std::mem::replace(&mut self.logged_silent_holder, true)
         {
-            let holder = wait_estimate.held_at.and_then(|voter| holder(voter, core, reporter)?.identity);
+            let holder =
+                wait_estimate.blocked_voter.and_then(|voter| holder(voter, core, reporter)?.identity);
             let renewed_ago_ms = wait_estimate.renewed_ago.map(whole_ms);
             reporter.log_to_caller(|| {
                 tracing::warn!(target: WAITING_TARGET, %election, holder, renewed_ago_ms, wait_ms,
@@ -92,7 +93,7 @@ impl WaitReport {
 
     /// Allows the next wait to be logged again. Called when the candidate leads.
     pub(super) fn reset_logged(&mut self) {
-        self.logged_young_voters = false;
+        self.logged_recently_started_voters = false;
         self.logged_silent_holder = false;
     }
 }
@@ -100,19 +101,19 @@ impl WaitReport {
 /// Whether a try-lock should give up. A wait within the margin for clock drift is accepted, so that the first
 /// try after one TTL succeeds. A very recent grant to a rival is also waited for, because the rival's attempt
 /// may fail and release the voter.
-pub(super) fn cannot_succeed(wait_estimate: &WaitEstimate, timing: &Timing) -> bool {
-    let margin = observer_wait(timing.ttl).saturating_sub(timing.ttl) + ROUNDING;
+pub(super) fn try_lock_cannot_succeed(wait_estimate: &WaitEstimate, timing: &Timing) -> bool {
+    let margin = observer_wait(timing.ttl).saturating_sub(timing.ttl) + ROUNDING_TOLERANCE;
     wait_estimate.wait > margin && wait_estimate.renewed_ago.is_none_or(|ago| ago >= timing.voter_timeout)
 }
 
 fn wait(now: Moment, wait_estimate: &WaitEstimate, core: &Candidate, reporter: &Reporter) -> Wait {
     let is_unnamed =
-        cannot_succeed(wait_estimate, &core.settings().timing) && !reporter.handle.has_leader(now);
-    let held_at = if is_unnamed { wait_estimate.held_at } else { None };
+        try_lock_cannot_succeed(wait_estimate, &core.settings().timing) && !reporter.handle.has_leader(now);
+    let blocked_voter = if is_unnamed { wait_estimate.blocked_voter } else { None };
     Wait {
         ends: now.plus(wait_estimate.wait),
         renewed: wait_estimate.renewed_ago.map(|ago| now.minus(ago)),
-        holder: held_at.and_then(|voter| holder(voter, core, reporter)).map(Box::new),
+        holder: blocked_voter.and_then(|voter| holder(voter, core, reporter)).map(Box::new),
     }
 }
 

@@ -305,7 +305,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn command_stays_untried_until_observed_leader_renews() {
+    fn standby_reports_untested_command_until_another_leader_is_seen_renewing() {
         let ttl = Duration::from_secs(10);
         let now = clock::now();
         let handle = DriverHandle::new(CandidateInfo::example("orders", ttl), now);
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn long_leadership_marks_command_tried_unless_crashed_at_start() {
+    fn command_counts_as_tested_after_long_leadership_unless_crashed_at_start() {
         let ttl = Duration::from_mins(10);
         for (crashes_after, is_untried) in
             [(None, false), (Some(ttl / 100), false), (Some(Duration::ZERO), true)]

@@ -18,7 +18,7 @@ use crate::metrics_sink::end_reason_str;
 use crate::observed::{CandidateActivity, Observations};
 
 /// How long a leadership must last to show that the command does not crash at startup.
-const STEADY_AFTER: Duration = Duration::from_secs(3);
+const STARTUP_CRASH_WINDOW: Duration = Duration::from_secs(3);
 
 pub(super) struct SharedState {
     pub(super) candidate_info: CandidateInfo,
@@ -176,7 +176,7 @@ impl SharedState {
         }
     }
 
-    /// Whether the command counts as tried: the current leader has lasted for `STEADY_AFTER`, or a pause or
+    /// Whether the command counts as tried: the current leader has lasted for `STARTUP_CRASH_WINDOW`, or a pause or
     /// an inert state keeps this candidate from running the command.
     pub(super) fn counts_work_as_tried(&self, observations: &Observations, now: Moment) -> bool {
         let steady = match self.claim.load().as_deref().filter(|claim| claim.holds(now)) {
@@ -188,7 +188,7 @@ impl SharedState {
                 .zip(observations.leader_since)
                 .map_or(Duration::ZERO, |(observed, since)| observed.last_seen_alive.observer_elapsed(since)),
         };
-        steady >= STEADY_AFTER
+        steady >= STARTUP_CRASH_WINDOW
             || observations.operator_state.pause.is_some()
             || observations.inert_reason.is_some()
     }
@@ -200,7 +200,7 @@ impl SharedState {
         // A long leadership proves nothing if the lease is kept after the work has failed.
         let could_work = || {
             self.has_reached_quorum.load(Ordering::Relaxed)
-                && work.can_begin()
+                && work.can_start_work()
                 && !work.has_failed(self.term(now), now)
         };
         if work.is_untried() && could_work() && self.counts_work_as_tried(observations, now) {

@@ -29,7 +29,7 @@ pub trait EventSink: Send + Sync {
 pub(crate) struct OperatorState {
     pub(crate) pause: Option<Pause>,
     pub(super) history: Vec<Tenure>,
-    pub(super) other_clusters: OtherClusters,
+    pub(super) other_clusters: OtherClusterCandidates,
     /// A term, and how long the election had no leader before that term.
     pub(super) gap: Option<(Term, Duration)>,
     /// The latest term of any candidate, and how the lease came free before that term.
@@ -71,7 +71,7 @@ pub struct CountedChange {
 
 /// How many candidates are known to run in other clusters.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct OtherClusters {
+pub struct OtherClusterCandidates {
     /// The number of candidates that lead or could take over.
     pub able: u16,
     /// The number of candidates that could not take over.
@@ -107,7 +107,7 @@ impl SteeringHandle {
     }
 
     /// Sets the reported number of candidates in other clusters.
-    pub fn set_other_clusters(&self, count: OtherClusters) {
+    pub fn set_other_clusters(&self, count: OtherClusterCandidates) {
         self.observations().operator_state.other_clusters = count;
     }
 
@@ -163,27 +163,28 @@ impl SteeringHandle {
 
     /// How long the election had no leader before `term`, if the end of the previous leadership is known.
     #[must_use]
-    pub fn gap_before(&self, term: Term) -> Option<Duration> {
+    pub fn leaderless_time_before(&self, term: Term) -> Option<Duration> {
         self.observations().operator_state.gap.filter(|(of, _)| *of == term).map(|(_, gap)| gap)
     }
 
     /// When this candidate's leadership of `term` began, in Unix microseconds.
     #[must_use]
-    pub fn start_of(&self, term: Term) -> Option<u64> {
+    pub fn term_start_us(&self, term: Term) -> Option<u64> {
         let present = self.claim().filter(|claim| claim.term == term).map(|claim| claim.since_wall_us);
-        present.or_else(|| Some(self.end_of(term)?.from_us))
+        present.or_else(|| Some(self.ended_term(term)?.from_us))
     }
 
     /// How the leadership of `term` ended. Only the most recently ended term is remembered.
     #[must_use]
-    pub fn end_of(&self, term: Term) -> Option<EndedTerm> {
+    pub fn ended_term(&self, term: Term) -> Option<EndedTerm> {
         self.observations().operator_state.ended.clone().filter(|ended| ended.term == term)
     }
 
     /// The time within which a quorum of voters last responded. `None` if no quorum is reachable.
     #[must_use]
     pub fn quorum_round_trip(&self) -> Option<Duration> {
-        self.list().at_quorum_by_key(self.observations().round_trips(), |&round_trip| round_trip)
+        self.list()
+            .value_completing_quorum_by_key(self.observations().round_trips(), |&round_trip| round_trip)
     }
 
     /// The leader's member id, if another member of the set is known to lead at `now`.

@@ -41,7 +41,7 @@ impl WorkHandle {
     /// Decides whether work that cannot resume has to stop. If the soft deadline has passed, marks the
     /// leadership as ending, so that no later renewal lets the work continue.
     #[must_use]
-    pub fn seal_past_soft(&self, now: Now) -> StopDecision {
+    pub fn seal_past_soft_deadline(&self, now: Now) -> StopDecision {
         let mut observations = self.observations();
         let Some(claim) = self.claim() else { return StopDecision::GivenUp };
         let decision = claim.stop_decision(now.at);

@@ -15,13 +15,13 @@ use crate::{CountedChange, ElectionHandle};
 /// How long a change is exported, and so the longest window that one scrape covers.
 const MAX_AGE: Duration = Duration::from_hours(24);
 /// How many ignored changes are exported: those of two rollouts of ten pods. No alert depends on them.
-const MAX_IGNORED: usize = 20;
+const MAX_IGNORED_LEADER_CHANGES: usize = 20;
 /// How many changes are exported with the label `shard`: five for each election of the largest set that has series by name
 /// at the defaults. The series of the whole set still show any higher count.
 const MAX_SHARD_SERIES: usize = 500;
 
 /// Replaces the series of the set or single election `name`. With `is_named`, each election of a set gets its own, too.
-pub(super) fn read(
+pub(super) fn update_gauges(
     families: &Families,
     name: &str,
     elections: &[ElectionHandle],
@@ -62,7 +62,7 @@ pub(super) fn read(
             .set(at.as_secs_f64());
     }
     families.ignored_change.reset();
-    for (at, rank) in ignored.into_iter().zip(1..=MAX_IGNORED) {
+    for (at, rank) in ignored.into_iter().zip(1..=MAX_IGNORED_LEADER_CHANGES) {
         families
             .ignored_change
             .get_metric_with_label_values(&[name, &rank.to_string()])?

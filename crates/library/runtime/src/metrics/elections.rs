@@ -1,6 +1,6 @@
 //! The gauges that each election has under its own name, and the gauges that sum up a set.
 //!
-//! To bound the number of series, a set with more than `max_named` elections has no series per election. The
+//! To bound the number of series, a set with more than `max_elections_with_own_series` elections has no series per election. The
 //! series of an election that leaves the set are removed.
 
 use std::collections::BTreeMap;
@@ -27,7 +27,7 @@ pub(super) struct ElectionSeries {
     leaderless: Gauge,
     leaderless_time: Gauge,
     /// The size of the largest set whose elections have series under their own names.
-    max_named: usize,
+    max_elections_with_own_series: usize,
     last_scrape: BTreeMap<String, LastScrape>,
 }
 
@@ -47,7 +47,11 @@ struct PerElectionSeries {
 }
 
 impl ElectionSeries {
-    pub(super) fn new(families: &Families, info: &CandidateInfo, max_named: usize) -> MetricResult<Self> {
+    pub(super) fn new(
+        families: &Families,
+        info: &CandidateInfo,
+        max_elections_with_own_series: usize,
+    ) -> MetricResult<Self> {
         let gauge = |family: &GaugeVec| family.get_metric_with_label_values(&[&info.election]);
         let elsewhere =
             |state| families.other_clusters.get_metric_with_label_values(&[info.election.as_str(), state]);
@@ -61,19 +65,19 @@ impl ElectionSeries {
             unable_elsewhere: elsewhere("unable")?,
             leaderless: gauge(&families.set_leaderless)?,
             leaderless_time: gauge(&families.set_leaderless_time)?,
-            max_named,
+            max_elections_with_own_series,
             last_scrape: BTreeMap::new(),
         })
     }
 
-    pub(super) fn read(
+    pub(super) fn update_gauges(
         &mut self,
         families: &Families,
         elections: &[ElectionHandle],
         now: Now,
     ) -> MetricResult<()> {
-        let is_named = elections.len() <= self.max_named;
-        churn::read(families, &self.name, elections, is_named, now)?;
+        let is_named = elections.len() <= self.max_elections_with_own_series;
+        churn::update_gauges(families, &self.name, elections, is_named, now)?;
         let mut before = std::mem::take(&mut self.last_scrape);
         let led = elections.iter().filter(|handle| handle.holds(now.at)).count();
         // `exec --limit` is an upper bound, so a process that holds a slot does not count free slots as leaderless.
@@ -100,7 +104,7 @@ impl ElectionSeries {
                 longest_leaderless = longest_leaderless.max(now.at.observer_elapsed(since));
             }
             if let Some(per_election) = &last_scrape.per_election {
-                per_election.read(handle, term, now.at);
+                per_election.update_gauges(handle, term, now.at);
                 per_election.observed_leader.set(bool_value(is_led));
             }
             self.last_scrape.insert(name.clone(), last_scrape);
@@ -148,7 +152,7 @@ impl PerElectionSeries {
         [is_leader, master_status, leader_tenure, term, observed_leader]
     }
 
-    fn read(&self, handle: &ElectionHandle, term: Option<u64>, now: Moment) {
+    fn update_gauges(&self, handle: &ElectionHandle, term: Option<u64>, now: Moment) {
         let claim = handle.claim().filter(|claim| claim.holds(now));
         self.is_leader.set(bool_value(claim.is_some()));
         self.master_status.set(bool_value(claim.is_some()));

@@ -13,10 +13,10 @@ use crate::{ElectionHandle, Tenure};
 
 /// How many of the latest unplanned changes of leader have a series. The voters keep ten leaderships of each
 /// election of a set.
-const RANKS: usize = 10;
+const RECENT_EVENT_COUNT: usize = 10;
 
 /// Times in seconds since 1970, latest first, padded with 0.
-type RankedTimes = [f64; RANKS];
+type RecentEventTimes = [f64; RECENT_EVENT_COUNT];
 
 pub(super) struct HistorySeries {
     unplanned_changes: Vec<Gauge>,
@@ -26,7 +26,7 @@ pub(super) struct HistorySeries {
 impl HistorySeries {
     pub(super) fn new(families: &Families, election: &str) -> MetricResult<Self> {
         let ranks = |family: &GaugeVec| {
-            (1..=RANKS)
+            (1..=RECENT_EVENT_COUNT)
                 .map(|rank| family.get_metric_with_label_values(&[election, &rank.to_string()]))
                 .collect::<MetricResult<_>>()
         };
@@ -39,8 +39,8 @@ impl HistorySeries {
     /// Updates the series. For a set, series N shows the latest time at which any election had its Nth most
     /// recent change. The number of series within the alert's window is then the count of the election that
     /// changed most often, and a crash that moves many elections counts once.
-    pub(super) fn read(&self, elections: &[ElectionHandle]) {
-        let mut latest = RankedTimes::default();
+    pub(super) fn update_gauges(&self, elections: &[ElectionHandle]) {
+        let mut latest = RecentEventTimes::default();
         for handle in elections {
             let times = handle.with_history(|history| unplanned_ends(history, handle.candidate_info().ttl));
             for (latest, time) in latest.iter_mut().zip(times) {
@@ -50,19 +50,19 @@ impl HistorySeries {
         set_ranks(&self.unplanned_changes, latest);
         let failures = match elections {
             [only] => only.with_history(|history| end_times(history.iter().filter(|led| led.has_failed()))),
-            _ => RankedTimes::default(),
+            _ => RecentEventTimes::default(),
         };
         set_ranks(&self.failures, failures);
     }
 }
 
-fn set_ranks(ranks: &[Gauge], times: RankedTimes) {
+fn set_ranks(ranks: &[Gauge], times: RecentEventTimes) {
     for (series, time) in ranks.iter().zip(times) {
         series.set(time);
     }
 }
 
-fn unplanned_ends(history: &[Tenure], ttl: Duration) -> RankedTimes {
+fn unplanned_ends(history: &[Tenure], ttl: Duration) -> RecentEventTimes {
     let unplanned = history.iter().enumerate().filter(|(index, tenure)| match tenure.ended.as_deref() {
         Some("failed" | "unready" | "lapsed" | "lost" | "clock_diverged" | "clock_stood") => true,
         // The history also says `expired` if a leader released its lease, but has not recorded why. In that case the
@@ -76,7 +76,7 @@ fn unplanned_ends(history: &[Tenure], ttl: Duration) -> RankedTimes {
     end_times(unplanned.map(|(_, tenure)| tenure))
 }
 
-fn end_times<'a>(oldest_first: impl DoubleEndedIterator<Item = &'a Tenure>) -> RankedTimes {
+fn end_times<'a>(oldest_first: impl DoubleEndedIterator<Item = &'a Tenure>) -> RecentEventTimes {
     let mut ends = oldest_first.rev().filter_map(|tenure| {
         tenure.to.as_ref().or(tenure.ended_before.as_ref())?.parse::<jiff::Timestamp>().ok()
     });

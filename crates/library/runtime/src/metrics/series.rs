@@ -8,7 +8,7 @@ use quorate_proto::{EndReason, Now, ResetKind, VoterIndex};
 
 use super::families::Families;
 use super::history::HistorySeries;
-use super::timed_counter::TimedCounter;
+use super::timed_counter::TimestampedCounter;
 use super::work::WorkSeries;
 use crate::{
     AttemptResult, CandidateInfo, END_REASONS, ElectionHandle, ElectionReason, ForeignKey, InertReason,
@@ -44,17 +44,17 @@ pub(super) struct Series {
     renewal_failed: IntCounter,
     renew_duration: Histogram,
     renew_headroom: Histogram,
-    overruns: TimedCounter,
+    overruns: TimestampedCounter,
     failover: SeriesByLabel<ElectionReason, Histogram>,
     voters: Vec<VoterSeries>,
     work: WorkSeries,
     history: HistorySeries,
     worker_failures: IntCounter,
     worker_stops: SeriesByLabel<WorkEnd, IntCounter>,
-    epoch_resets: SeriesByLabel<ResetKind, TimedCounter>,
-    recoveries: TimedCounter,
-    clock_diverged: TimedCounter,
-    clock_stood: TimedCounter,
+    epoch_resets: SeriesByLabel<ResetKind, TimestampedCounter>,
+    recoveries: TimestampedCounter,
+    clock_diverged: TimestampedCounter,
+    clock_stood: TimestampedCounter,
     loop_delay: Histogram,
     publishers: SeriesByLabel<PublisherName, PublisherSeries>,
 }
@@ -71,7 +71,7 @@ struct VoterSeries {
     foreign_key: Gauge,
     sentinels_hidden: Gauge,
     clock_offset: Gauge,
-    amnesia: TimedCounter,
+    amnesia: TimestampedCounter,
     request_duration: SeriesByLabel<OperationKind, Histogram>,
     errors: SeriesByLabel<VoterErrorKind, IntCounter>,
 }
@@ -85,8 +85,9 @@ impl Series {
         let histogram = |family: &HistogramVec| family.get_metric_with_label_values(&[election]);
         let by =
             |family: &IntCounterVec, value: &str| family.get_metric_with_label_values(&[election, value]);
-        let clock_trips =
-            |kind| TimedCounter::new(&families.clock_trips, &families.last_clock_trip, &[election, kind]);
+        let clock_trips = |kind| {
+            TimestampedCounter::new(&families.clock_trips, &families.last_clock_trip, &[election, kind])
+        };
         gauge(&families.ttl)?.set(info.ttl.as_secs_f64());
         gauge(&families.start)?.set(Duration::from_micros(clock::now().wall_us).as_secs_f64());
         Ok(Self {
@@ -114,7 +115,7 @@ impl Series {
             renewal_failed: by(&families.renewals, "failed")?,
             renew_duration: histogram(&families.renew_duration)?,
             renew_headroom: histogram(&families.renew_headroom)?,
-            overruns: TimedCounter::new(&families.overruns, &families.last_overrun, &[election])?,
+            overruns: TimestampedCounter::new(&families.overruns, &families.last_overrun, &[election])?,
             failover: series_by_label(&[ElectionReason::Released, ElectionReason::Expired], |kind| {
                 families.failover.get_metric_with_label_values(&[election, kind.word()])
             })?,
@@ -129,13 +130,13 @@ impl Series {
             worker_failures: counter(&families.worker_failures)?,
             worker_stops: series_by_label(WorkEnd::ALL, |how| by(&families.worker_stops, how.word()))?,
             epoch_resets: series_by_label(&RESETS, |kind| {
-                TimedCounter::new(
+                TimestampedCounter::new(
                     &families.epoch_resets,
                     &families.last_epoch_reset,
                     &[election, reset_kind_str(kind)],
                 )
             })?,
-            recoveries: TimedCounter::new(&families.recoveries, &families.last_recovery, &[election])?,
+            recoveries: TimestampedCounter::new(&families.recoveries, &families.last_recovery, &[election])?,
             clock_diverged: clock_trips("diverged")?,
             clock_stood: clock_trips("stood")?,
             loop_delay: histogram(&families.loop_delay)?,
@@ -146,9 +147,9 @@ impl Series {
     }
 
     /// Updates the gauges from the state of `elections`. For a set, a gauge shows the worst value of any election.
-    pub(super) fn read(&self, elections: &[ElectionHandle], now: Now) {
-        self.work.read(elections, now.at);
-        self.history.read(elections);
+    pub(super) fn update_gauges(&self, elections: &[ElectionHandle], now: Now) {
+        self.work.update_gauges(elections, now.at);
+        self.history.update_gauges(elections);
         self.voter_count.set(count_value(self.info.voters.list().active_voters().len()));
         self.quorum.set(count_value(self.info.quorum()));
         let current_stage = voter_change(&self.info.voters).map(|change| change.stage);
@@ -168,7 +169,7 @@ impl Series {
     }
 
     /// Updates the voters' gauges from one election, because all elections share the voters.
-    pub(super) fn read_voters(&self, families: &Families, handle: &ElectionHandle, now: Now) {
+    pub(super) fn update_voter_gauges(&self, families: &Families, handle: &ElectionHandle, now: Now) {
         let statuses = handle.snapshot(now).voter;
         let shared = shared_node(self.info.voters.list(), |voter| statuses.get(voter)?.node.as_deref());
         self.voters_share_node.set(bool_value(shared.is_some()));
@@ -205,7 +206,7 @@ impl VoterSeries {
             foreign_key: families.voter_foreign_key.get_metric_with_label_values(&labels)?,
             sentinels_hidden: families.voter_sentinels_hidden.get_metric_with_label_values(&labels)?,
             clock_offset: families.voter_clock_offset.get_metric_with_label_values(&labels)?,
-            amnesia: TimedCounter::new(&families.voter_amnesia, &families.last_voter_amnesia, &labels)?,
+            amnesia: TimestampedCounter::new(&families.voter_amnesia, &families.last_voter_amnesia, &labels)?,
             request_duration: series_by_label(OperationKind::ALL, |operation| {
                 families.voter_request_duration.get_metric_with_label_values(&[
                     election,
@@ -274,7 +275,7 @@ impl MetricsSink for Series {
                 self.voter(voter, |series| series.sentinels_hidden.set(bool_value(are_hidden)));
             }
             MetricEvent::WorkEnded(how) => update_series(&self.worker_stops, how, IntCounter::inc),
-            MetricEvent::EpochReset(kind) => update_series(&self.epoch_resets, kind, TimedCounter::inc),
+            MetricEvent::EpochReset(kind) => update_series(&self.epoch_resets, kind, TimestampedCounter::inc),
             MetricEvent::Recovered => self.recoveries.inc(),
             MetricEvent::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),
             MetricEvent::WorkFailed { .. } => self.worker_failures.inc(),

@@ -156,7 +156,7 @@ fn per_election_series_respect_limit_and_are_removed() {
 }
 
 #[test]
-fn free_slots_are_not_leaderless_for_slot_holder() {
+fn slot_holder_does_not_count_free_slots_in_leaderless_metric() {
     let metrics = Metrics::new(handle("all").candidate_info(), 0).unwrap();
     let slots = [0, 1, 2].map(|slot| handle(&quorate_redis::slot_name("export", slot)));
     let has = |line: &str| {
@@ -210,7 +210,7 @@ fn unplanned_changes_include_faults_but_not_handovers() {
 }
 
 #[test]
-fn unrecorded_end_is_unplanned_unless_successor_follows_immediately() {
+fn leader_change_without_recorded_reason_is_unplanned_unless_takeover_is_immediate() {
     let after = |ms| Tenure { nobody_led_ms: Some(ms), ..Tenure::default() };
     assert!(unplanned_changes(&[&[ended(1, "expired"), after(3.0)]]).is_empty());
     assert_eq!(unplanned_changes(&[&[ended(1, "expired"), after(10_100.0)]]), [1]);
@@ -220,7 +220,7 @@ fn unrecorded_end_is_unplanned_unless_successor_follows_immediately() {
 }
 
 #[test]
-fn set_exports_unplanned_changes_of_worst_election() {
+fn election_set_exports_unplanned_leader_changes_of_least_stable_election() {
     let twice = [ended(1, "failed"), ended(2, "failed")];
     assert_eq!(unplanned_changes(&[&[ended(5, "expired")], &twice, &[ended(5, "expired")]]), [5, 1]);
 }
@@ -247,7 +247,7 @@ fn first_scrape_has_timestamps_of_rare_events() {
 }
 
 /// The series of churn, for a set whose elections had counted changes so many hours ago.
-fn churn_series(max_named: usize, hours_ago: &[&[u64]]) -> Vec<String> {
+fn churn_series(max_elections_with_own_series: usize, hours_ago: &[&[u64]]) -> Vec<String> {
     let now = Duration::from_micros(clock::now().wall_us);
     let change = |&hours: &u64| crate::CountedChange {
         at: now.saturating_sub(Duration::from_hours(hours)),
@@ -260,7 +260,10 @@ fn churn_series(max_named: usize, hours_ago: &[&[u64]]) -> Vec<String> {
         handle.for_reading()
     };
     let elections: Vec<_> = hours_ago.iter().enumerate().map(election).collect();
-    let text = Metrics::new(handle("all").candidate_info(), max_named).unwrap().render(&elections).unwrap();
+    let text = Metrics::new(handle("all").candidate_info(), max_elections_with_own_series)
+        .unwrap()
+        .render(&elections)
+        .unwrap();
     let series = text
         .lines()
         .filter_map(|line| line.strip_prefix(r#"quorate_churn_timestamp_seconds{election="all","#));

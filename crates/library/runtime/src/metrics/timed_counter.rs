@@ -9,12 +9,12 @@ use quorate_host::clock;
 
 use super::series::MetricResult;
 
-pub(super) struct TimedCounter {
+pub(super) struct TimestampedCounter {
     count: IntCounter,
     last: Gauge,
 }
 
-impl TimedCounter {
+impl TimestampedCounter {
     pub(super) fn new(counts: &IntCounterVec, times: &GaugeVec, labels: &[&str]) -> MetricResult<Self> {
         Ok(Self {
             count: counts.get_metric_with_label_values(labels)?,

@@ -30,7 +30,7 @@ impl WorkSeries {
         self.revision_failed.set(bool_value(has_failed));
     }
 
-    pub(super) fn read(&self, elections: &[ElectionHandle], now: Moment) {
+    pub(super) fn update_gauges(&self, elections: &[ElectionHandle], now: Moment) {
         let states: Vec<_> = elections.iter().filter_map(|handle| handle.work_state(now)).collect();
         for (state, series) in &self.states {
             series.set(count(states.iter().filter(|one| *one == state).count()));

@@ -1,7 +1,7 @@
 //! Refreshes this candidate's [`ClusterFingerprint`], and counts the candidates of other clusters. Sends no request.
 
 use quorate_proto::Moment;
-use quorate_runtime::{ElectionHandle, OtherClusters};
+use quorate_runtime::{ElectionHandle, OtherClusterCandidates};
 
 use crate::directory::Directory;
 use crate::pacing::interval;
@@ -10,13 +10,13 @@ use crate::roster::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterFingerprint};
 use crate::roster::{CandidateStatus, Roster};
 
 #[derive(Default)]
-pub(super) struct ClusterWatch {
+pub(super) struct OtherClusterMonitor {
     last_read: Option<Moment>,
     has_warned: bool,
     sees_other_cluster: bool,
 }
 
-impl ClusterWatch {
+impl OtherClusterMonitor {
     /// Rereads the Kubernetes cluster's fingerprint once per interval: a pod may outlive a whole rotation of
     /// its cluster's credentials.
     pub(super) fn refresh(
@@ -46,7 +46,7 @@ impl ClusterWatch {
         entries: &SteeringEntries,
         now: Moment,
     ) {
-        let mut count = OtherClusters::default();
+        let mut count = OtherClusterCandidates::default();
         for other in roster.present(now).filter(|peer| peer.id != me.id) {
             let Some((ours, theirs)) = me.cluster.as_ref().zip(other.cluster.as_ref()) else { continue };
             if ours.differs_from(theirs) {
@@ -54,7 +54,7 @@ impl ClusterWatch {
                 // The other candidate's quorum may depend on this cluster's voter, so count it as unable to take over. If
                 // this candidate lacks a voter, too, the alert about the missing voter fires instead.
                 let may_need_us = theirs.has_bare_quorum && has_spare_voter(entries);
-                if other.is_able_soon() && !has_failed && !may_need_us {
+                if other.can_lead_now_or_after_handover() && !has_failed && !may_need_us {
                     count.able += 1;
                 } else {
                     count.unable += 1;

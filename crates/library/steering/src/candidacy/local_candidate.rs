@@ -39,8 +39,8 @@ pub(crate) struct LocalCandidate {
     /// The round trip that was counted last, and how many in a row were too slow.
     slow_polls: (Duration, u32),
     is_withdrawn: bool,
-    wants_share: bool,
-    yields_to_proven: bool,
+    wants_share_of_elections: bool,
+    yields_to_proven_revision: bool,
 }
 
 impl LocalCandidate {
@@ -70,8 +70,8 @@ impl LocalCandidate {
             max_round_trip: voter_timeout / MAX_ROUND_TRIP_TIMEOUT_DIVISOR,
             slow_polls: (Duration::ZERO, 0),
             is_withdrawn: false,
-            wants_share: true,
-            yields_to_proven: false,
+            wants_share_of_elections: true,
+            yields_to_proven_revision: false,
         }
     }
 
@@ -94,21 +94,21 @@ impl LocalCandidate {
     }
 
     /// Whether the candidate asks for a share of its set.
-    pub(crate) fn wants_share(&self) -> bool {
-        self.wants_share && !self.yields_to_proven
+    pub(crate) fn wants_share_of_elections(&self) -> bool {
+        self.wants_share_of_elections && !self.yields_to_proven_revision
     }
 
     /// Sets whether the candidate yields to a proven revision, and so asks for neither a share of its set nor a failback.
-    pub(crate) fn set_yields_to_proven(&mut self, yields_to_proven: bool) {
-        self.yields_to_proven = yields_to_proven;
+    pub(crate) fn set_yields_to_proven_revision(&mut self, yields_to_proven_revision: bool) {
+        self.yields_to_proven_revision = yields_to_proven_revision;
     }
 
-    /// Updates the status, and returns whether it has changed. In a set, `declines_share` means that the member has
+    /// Updates the status, and returns whether it has changed. In a set, `declines_share_of_elections` means that the member has
     /// resigned, is stuck or is unhealthy, and `is_failing` that all its work keeps failing.
     pub(crate) fn refresh(
         &mut self,
         entries: &SteeringEntries,
-        declines_share: bool,
+        declines_share_of_elections: bool,
         is_failing: bool,
         now: Moment,
     ) -> bool {
@@ -116,7 +116,7 @@ impl LocalCandidate {
         let is_past_startup = now.observer_elapsed(self.started_at) >= STARTUP_GRACE_PERIOD;
         let unable = (self.is_withdrawn.then_some(Obstacle::Ending))
             .or_else(|| only.and_then(|entry| Obstacle::in_election(entry, is_past_startup, now)))
-            .or_else(|| declines_share.then_some(Obstacle::WithdrawnFromSet))
+            .or_else(|| declines_share_of_elections.then_some(Obstacle::WithdrawnFromSet))
             .or_else(|| is_failing.then_some(Obstacle::WorkFailed))
             // Checking the first election is enough, because all elections have the same voters.
             .or_else(|| self.global_obstacle(&entries.iter().next()?.handle, is_past_startup));
@@ -127,8 +127,8 @@ impl LocalCandidate {
         self.able_since = if is_ready { self.able_since.or(Some(now)) } else { None };
         let is_settled =
             |after: Duration| self.able_since.is_some_and(|since| now.observer_elapsed(since) >= after);
-        let wants_back = self.failback.is_some_and(is_settled) && !self.yields_to_proven;
-        self.wants_share = !(self.is_withdrawn || declines_share || is_failing);
+        let wants_back = self.failback.is_some_and(is_settled) && !self.yields_to_proven_revision;
+        self.wants_share_of_elections = !(self.is_withdrawn || declines_share_of_elections || is_failing);
         // Publish the exit code here, because the history gets it only when the term has ended.
         let exit_code =
             only.and_then(|entry| entry.handle.work().run_result(entry.handle.term(now)?).exit_code);
@@ -209,22 +209,23 @@ mod tests {
     }
 
     #[test]
-    fn handover_text_is_parsed_only_for_legacy_peers() {
+    fn handover_is_inferred_from_status_text_only_for_older_versions() {
         let started_at = clock::now();
         let handle = single_voter_handle(started_at);
         handle.elected(started_at, 7, started_at.at.plus(TTL), ElectionReason::Vacant);
-        let _ = handle.for_work().seal_past_soft(Now { at: started_at.at.plus(TTL), ..started_at });
+        let _ = handle.for_work().seal_past_soft_deadline(Now { at: started_at.at.plus(TTL), ..started_at });
         let mut own = LocalCandidate::new(1, Preference::default(), handle.candidate_info(), TTL);
         own.refresh(&entries(&handle), false, false, started_at.at);
         assert_eq!(own.candidate.unable.as_deref(), Some("it is handing over"), "0.2.0 compares it");
         assert!(
-            CandidateStatus { unable: Some("reworded".to_owned()), ..own.candidate.clone() }.is_able_soon()
+            CandidateStatus { unable: Some("reworded".to_owned()), ..own.candidate.clone() }
+                .can_lead_now_or_after_handover()
         );
         let text_only = CandidateStatus { is_handing_over: false, ..own.candidate.clone() };
-        assert!(!text_only.is_able_soon());
-        assert!(CandidateStatus { notes_version: 0, ..text_only }.is_able_soon());
+        assert!(!text_only.can_lead_now_or_after_handover());
+        assert!(CandidateStatus { notes_version: 0, ..text_only }.can_lead_now_or_after_handover());
         own.last_note(TTL);
-        assert!(!own.candidate.is_able_soon());
+        assert!(!own.candidate.can_lead_now_or_after_handover());
     }
 
     #[test]

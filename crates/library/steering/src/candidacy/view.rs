@@ -57,7 +57,7 @@ enum FirstRead {
 
 impl RosterView {
     /// Whether the candidacy may assume that it knows all pauses: its first read is done or has timed out.
-    pub(super) fn knows_pauses(&self, now: Moment) -> bool {
+    pub(super) fn assumes_all_pauses_known(&self, now: Moment) -> bool {
         match self.first_read {
             FirstRead::NotSent => false,
             FirstRead::AwaitedUntil(until) => until.is_at_or_before(now),
@@ -141,11 +141,11 @@ mod tests {
         let limit = Duration::from_secs(2);
         let began = Moment::default();
         let mut view = RosterView::default();
-        assert!(!view.knows_pauses(began.plus(limit * 10)), "the limit counts from the request");
+        assert!(!view.assumes_all_pauses_known(began.plus(limit * 10)), "the limit counts from the request");
         view.begin_read(began, limit);
         view.begin_read(began.plus(limit / 2), limit);
-        assert!(!view.knows_pauses(began.plus(limit / 2)));
-        assert!(view.knows_pauses(began.plus(limit)) && !view.has_read());
+        assert!(!view.assumes_all_pauses_known(began.plus(limit / 2)));
+        assert!(view.assumes_all_pauses_known(began.plus(limit)) && !view.has_read());
     }
 
     #[test]

@@ -18,7 +18,7 @@ use crate::placement::{SteeringEntries, SteeringEntry};
 use crate::revision::ledger::Ledger;
 use crate::revision::reports::TrialReports;
 use crate::revision::{RevisionStanding, RevisionStatus};
-use crate::rollout::{Facts, OtherElection, PlannedSwitchover, Rollout, WorkPolicy};
+use crate::rollout::{OtherElection, PlannedSwitchover, Rollout, RolloutInputs, WorkPolicy};
 use crate::roster::work::{OwnWork, WorkNote};
 use crate::roster::{CandidateStatus, Roster};
 use crate::switchover::REQUEST_TTL;
@@ -112,7 +112,7 @@ impl WorkSteering {
                 .map(|request| request.term)
                 .max();
             let no_trial_reason = self.rollout.no_trial_reason();
-            self.pending = self.rollout.step(&Facts {
+            self.pending = self.rollout.step(&RolloutInputs {
                 now,
                 me,
                 others: &notes.roster.others(&me.id, now),

@@ -68,7 +68,7 @@ impl PodStarts {
             let Some(PodNote { revision, started_ms }) = candidate.pod else { continue };
             let at = Duration::from_millis(started_ms);
             let has_failed = candidate.revision_status().is_some_and(|status| status.has_failed());
-            let is_able = candidate.is_able_soon() && !has_failed;
+            let is_able = candidate.can_lead_now_or_after_handover() && !has_failed;
             let before = self.starts.partition_point(|start| start.at <= at);
             if before == 0 && known == MAX_STARTS {
                 // This start would be forgotten at once, and so be news in every list.

@@ -30,9 +30,9 @@ pub(crate) struct ChurnTracker {
     read_at: Duration,
     is_readable: bool,
     /// The findings about rollouts that were handed out to be stored, so that a lost write is not repeated for ever.
-    sent_amendments: Vec<(Term, Option<bool>)>,
+    sent_rollout_findings: Vec<(Term, Option<bool>)>,
     /// Whether the start of a pod, or the time, may still change a cause.
-    awaits_pods: bool,
+    awaits_pod_starts: bool,
 }
 
 impl ChurnTracker {
@@ -69,22 +69,22 @@ impl ChurnTracker {
         }
     }
 
-    pub(crate) fn awaits_pods(&self) -> bool {
-        self.awaits_pods
+    pub(crate) fn awaits_pod_starts(&self) -> bool {
+        self.awaits_pod_starts
     }
 
     /// Classifies the `stored` history, and remembers its changes.
     pub(crate) fn count(&mut self, stored: &[Tenure], pods: &PodStarts) {
         let missing = self.missing_from(stored);
         let mut history = merge_missing(stored, if self.is_readable { &[] } else { &missing });
-        self.awaits_pods = false;
+        self.awaits_pod_starts = false;
         for change in classify(&history) {
             if matches!(change.cause, Cause::Undecided | Cause::Rollout)
                 && let Ok(index) = history.binary_search_by_key(&change.term, |tenure| tenure.term)
             {
                 history[index].rollout = history[index].rollout.or(self.is_rollout(change.term));
                 history[index].rollout = pods.is_rollout(&history, index).or(history[index].rollout);
-                self.awaits_pods |= pods.is_cause_provisional(&history, index);
+                self.awaits_pod_starts |= pods.is_cause_provisional(&history, index);
             }
         }
         let oldest = history.first().map(|tenure| tenure.term);
@@ -121,8 +121,8 @@ impl ChurnTracker {
     }
 
     /// The `stored` entries to write again, with what this candidate has found out about rollouts. Returns each finding once.
-    pub(crate) fn take_amendments(&mut self, stored: &[Tenure]) -> Vec<Tenure> {
-        let sent_amendments = std::mem::take(&mut self.sent_amendments);
+    pub(crate) fn take_tenures_to_rewrite(&mut self, stored: &[Tenure]) -> Vec<Tenure> {
+        let sent_rollout_findings = std::mem::take(&mut self.sent_rollout_findings);
         let mut amendments = Vec::new();
         // Leave an entry alone while its leader may still record the end.
         for tenure in stored.iter().filter(|tenure| tenure.to.is_some() && !tenure.is_expired()) {
@@ -130,8 +130,8 @@ impl ChurnTracker {
             if rollout.is_none() || rollout == tenure.rollout {
                 continue;
             }
-            self.sent_amendments.push((tenure.term, rollout));
-            if !sent_amendments.contains(&(tenure.term, rollout)) {
+            self.sent_rollout_findings.push((tenure.term, rollout));
+            if !sent_rollout_findings.contains(&(tenure.term, rollout)) {
                 let mut amended = tenure.clone();
                 amended.rollout = rollout;
                 amendments.push(amended);

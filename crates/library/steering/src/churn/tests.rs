@@ -75,7 +75,7 @@ fn churn_includes_faults_and_switchovers_but_not_planned_changes() {
 }
 
 #[test]
-fn successor_entry_decides_whether_unrecorded_end_is_crash() {
+fn next_history_entry_decides_whether_leader_without_recorded_end_crashed() {
     let before = |next| churn_terms(vec![open_tenure("a", 1), next]);
     let after = |gap_ms| tenure! { nobody_led_ms: Some(gap_ms), ..open_tenure("b", 30) };
     assert_eq!(before(open_tenure("b", 30)), [1]);
@@ -131,7 +131,7 @@ fn rollback_during_trial_counts_as_rollout() {
 }
 
 #[test]
-fn resign_loop_counts_as_churn_before_history_eviction() {
+fn repeated_resignations_count_as_churn_even_after_leaving_history() {
     let leaders: Vec<_> = ["a1", "a2"].into_iter().cycle().zip(1..=30).collect();
     let mut tracker = ChurnTracker::default();
     for stored in leaders.windows(10) {
@@ -151,31 +151,31 @@ fn same_name_in_other_revision_or_cluster_is_different_pod() {
 }
 
 #[test]
-fn churn_tracker_stops_awaiting_pods_after_deadline() {
-    let awaits_pods = |first_read| {
+fn churn_tracker_stops_waiting_for_replacement_pods_after_deadline() {
+    let awaits_pod_starts = |first_read| {
         let mut pods = PodStarts::default();
         pods.learn([].iter(), Duration::from_secs(first_read));
         let mut tracker = ChurnTracker::default();
         tracker.count(&shutdowns(&[("a1", 1), ("a2", 100)]), &pods);
-        tracker.awaits_pods()
+        tracker.awaits_pod_starts()
     };
-    assert_eq!([110, 1000].map(awaits_pods), [true, false]);
+    assert_eq!([110, 1000].map(awaits_pod_starts), [true, false]);
 }
 
 #[test]
-fn pod_older_than_tracked_starts_is_ignored() {
+fn pod_start_older_than_all_retained_start_times_is_ignored() {
     let restarts: Vec<_> = (1..300).map(|at| ("a2", at)).collect();
     let old = CandidateStatus { pod: Some(PodNote::new("a", 0)), ..CandidateStatus::default() };
     assert!(!starts(&restarts, 300).learn([old].iter(), Duration::from_secs(301)));
 }
 
 #[test]
-fn rollout_amendment_is_written_once_and_latest_wins() {
+fn history_rollout_flag_is_written_once_per_change_and_latest_wins() {
     let history = shutdowns(&[("a1", 1), ("a2", 100)]);
     let mut tracker = ChurnTracker::default();
     let mut amend = |pods: Pods<'_>| {
         tracker.count(&history, &starts(pods, 110));
-        tracker.take_amendments(&history)
+        tracker.take_tenures_to_rewrite(&history)
     };
     assert!(amend(&[("a2", 0)]).is_empty());
     let rollout = amend(&[("b1", 90)]).remove(0);
@@ -191,7 +191,7 @@ fn rollout_amendment_is_written_once_and_latest_wins() {
 }
 
 #[test]
-fn churn_tracker_keeps_100_changes_beyond_history() {
+fn churn_tracker_remembers_100_leader_changes_after_history_drops_entries() {
     let entry = |at| ended_tenure("a", at, at + 1, if at < 120 { "shutdown" } else { "balance" });
     let mut tracker = ChurnTracker::default();
     for stored in (0..250).map(entry).collect::<Vec<_>>().windows(10).chain([&[][..]]) {
@@ -256,7 +256,7 @@ fn failed_attempt_after_crash_adds_no_churn() {
 }
 
 #[test]
-fn expiry_before_brief_leadership_counts_once() {
+fn lease_expiry_reported_by_two_successors_counts_as_churn_once() {
     let after = |ms, tenure: Tenure| tenure! { expired_term: Some(1), nobody_led_ms: Some(ms), ..tenure };
     assert_eq!(
         churn_terms(vec![

@@ -1,6 +1,6 @@
 //! Where voters keep the history of a key prefix.
 
-use quorate_redis::{ELECTION_GROUPS, MAX_NOTES, NotesKey, NotesScope, Retention, Scope, Selection};
+use quorate_redis::{ELECTION_HISTORY_BUCKETS, MAX_NOTES, NotesKey, NotesScope, Retention, Scope, Selection};
 use ring::digest::{SHA256, digest};
 
 /// Over how many lists (buckets) a voter spreads the history of elections that belong to sets.
@@ -10,9 +10,9 @@ const SET_BUCKETS: u8 = 64;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Bucket {
     /// The history of the single elections which the request names.
-    Singles,
+    SingleElections,
     /// The history of one group of single elections, for commands that read the whole history.
-    GroupOfSingles(u8),
+    SingleElectionGroup(u8),
     /// The one list in which Quorate up to 0.2.0 keeps the history of all single elections.
     Legacy,
     /// One of [`SET_BUCKETS`] lists for the elections of sets, chosen by a hash of the name. A few requests
@@ -27,25 +27,25 @@ impl Bucket {
 
     /// The buckets that may have history entries of this election.
     pub(crate) fn of(election: &str) -> [Self; 3] {
-        [Self::Singles, Self::Legacy, Self::for_set(election)]
+        [Self::SingleElections, Self::Legacy, Self::for_set(election)]
     }
 
     /// The buckets that together have the whole history.
     pub(crate) fn all() -> impl Iterator<Item = Self> {
-        let singles = (0..ELECTION_GROUPS).map(Self::GroupOfSingles);
+        let singles = (0..ELECTION_HISTORY_BUCKETS).map(Self::SingleElectionGroup);
         (0..SET_BUCKETS).map(Self::Sets).chain(singles).chain([Self::Legacy])
     }
 
     /// How many history entries a process may write to the bucket, for all its elections together.
     pub(crate) fn capacity(self) -> usize {
-        if self == Self::Singles { usize::MAX } else { MAX_NOTES }
+        if self == Self::SingleElections { usize::MAX } else { MAX_NOTES }
     }
 
     pub(crate) fn key(self, scope: &Scope, selection: &Selection) -> NotesKey {
         let key = |kind: &str| scope.notes(NotesScope::Prefix, kind).with_selection(selection.clone());
         match self {
-            Self::Singles => key("history:singles").with_retention(Retention::ByElection),
-            Self::GroupOfSingles(number) => Self::Singles.key(scope, &Selection::Group(number)),
+            Self::SingleElections => key("history:singles").with_retention(Retention::ByElection),
+            Self::SingleElectionGroup(number) => Self::SingleElections.key(scope, &Selection::Group(number)),
             Self::Legacy => key("history").with_retention(Retention::History),
             Self::Sets(number) => key(&format!("history:{number}")),
         }

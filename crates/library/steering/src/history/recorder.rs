@@ -209,7 +209,9 @@ impl Buckets {
                     self.all.values_mut().for_each(|bucket| bucket.churn_trackers.on_pods());
                 }
             }
-            RecorderEvent::LegacyPeer => self.all.entry(Bucket::Singles).or_default().record_legacy_peer(),
+            RecorderEvent::LegacyPeer => {
+                self.all.entry(Bucket::SingleElections).or_default().record_legacy_peer();
+            }
             RecorderEvent::SuccessorExpected => self.expects_successor = true,
             RecorderEvent::Left(bucket, handle) => self.all.entry(bucket).or_default().remove(&handle),
         }

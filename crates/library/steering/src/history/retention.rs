@@ -23,15 +23,15 @@ pub(crate) fn take_excess(history: &mut Vec<Tenure>, max: usize, capacity: usize
 }
 
 /// The writes that repair a voter that has `notes`. Removals come first, to make room for missing notes.
-pub(crate) fn repairs(known: &[Note], surplus: &[Note], notes: &[Note], capacity: usize) -> Vec<Note> {
-    let removed = removals(surplus, notes);
+pub(crate) fn repair_writes(known: &[Note], surplus: &[Note], notes: &[Note], capacity: usize) -> Vec<Note> {
+    let removed = removal_writes(surplus, notes);
     let stays = |note: &&Note| removed.iter().all(|gone| gone.name != note.name);
     let left: Vec<_> = notes.iter().filter(stays).cloned().collect();
     [removed, missing_notes(known, &left, capacity)].concat()
 }
 
 /// The empty history entries that delete `surplus` from a voter that has `notes`.
-pub(crate) fn removals(surplus: &[Note], notes: &[Note]) -> Vec<Note> {
+pub(crate) fn removal_writes(surplus: &[Note], notes: &[Note]) -> Vec<Note> {
     let present = surplus.iter().filter(|note| notes.iter().any(|present| present.name == note.name));
     present.map(|note| Note { text: String::new(), ..note.clone() }).collect()
 }
@@ -84,12 +84,12 @@ mod tests {
         let at_voter: Vec<_> = history[1..].iter().map(Tenure::note).collect();
         let surplus = take_excess(&mut history, 10, ROOM);
         assert_eq!((history.len(), history[0].term), (11, 3));
-        let removed = removals(&surplus, &at_voter);
+        let removed = removal_writes(&surplus, &at_voter);
         assert_eq!((removed.len(), removed[0].name.as_str(), removed[0].text.as_str()), (1, "2 a", ""));
     }
 
     #[test]
-    fn repair_adds_missing_tenure_end() {
+    fn history_repair_copies_missing_leadership_end_to_voter() {
         let open = tenure! { term: 7 };
         let ended = [tenure! { to: Some(String::new()), ..open.clone() }.note()];
         assert_eq!(missing_notes(&ended, &[open.note()], ROOM), ended);

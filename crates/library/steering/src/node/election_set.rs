@@ -29,7 +29,7 @@ pub struct ElectionSet {
 
 impl ElectionSet {
     pub(super) fn new(candidacy: Candidacy, template: ElectionSettings, names: BTreeSet<String>) -> Self {
-        candidacy.directory().set_has_no_names(names.is_empty());
+        candidacy.directory().set_has_no_election_names(names.is_empty());
         renewal_load::warn_if_too_high(&template, 0, names.len());
         let waiting = names.into_iter().collect();
         Self { candidacy, template, started: BTreeMap::new(), waiting, batch: 0, next_batch: None }
@@ -43,7 +43,7 @@ impl ElectionSet {
             .for_each(|(_, removed)| removed.cancel());
         self.waiting = names.iter().filter(|name| !self.started.contains_key(*name)).cloned().collect();
         self.batch = 0;
-        self.candidacy.directory().set_has_no_names(names.is_empty());
+        self.candidacy.directory().set_has_no_election_names(names.is_empty());
         self.candidacy.change(Change::Names(names));
     }
 

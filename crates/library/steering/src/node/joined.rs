@@ -22,7 +22,7 @@ use crate::candidacy::{Change, SteeringSettings};
 use crate::directory::{Directory, ElectionEntry};
 use crate::pause::PauseRules;
 use crate::placement::EntryId;
-use crate::scheduler::ports::SteeringPort;
+use crate::scheduler::ports::CandidacyHandle;
 
 /// An election that is ready to [`run`](Self::run). The handles of its task work before the election runs.
 pub struct JoinedElection {
@@ -57,7 +57,7 @@ struct CandidacyState {
     node: Node,
     member: MemberId,
     directory: Directory,
-    port: SteeringPort,
+    port: CandidacyHandle,
     entries: AtomicU64,
 }
 
@@ -85,7 +85,7 @@ impl Candidacy {
     /// Adds an election, and lists it in the directory.
     pub(super) fn join(&self, settings: ElectionSettings) -> (JoinedElection, Arc<ElectionEntry>) {
         let CandidacyState { node, member, directory, port, entries } = &*self.shared;
-        let takes_turns = settings.policy.queues_waiters();
+        let uses_lock_queue = settings.policy.queues_waiters();
         let pauses = PauseRules::checked_by(port.pause_check());
         let task =
             ElectionTask::new(settings, pauses).as_member(directory.is_election_set().then_some(*member));
@@ -100,7 +100,7 @@ impl Candidacy {
         self.change(Change::Join(entry_id.clone(), handle.clone(), task.control.clone()));
         let entry = directory.enter(&task, port.switchovers.clone());
         let membership = Membership { candidacy: self.clone(), entry_id, handle, entry: Arc::clone(&entry) };
-        (JoinedElection::new(node, task, takes_turns).with_membership(membership), entry)
+        (JoinedElection::new(node, task, uses_lock_queue).with_membership(membership), entry)
     }
 
     pub(super) fn change(&self, change: Change) {
@@ -128,10 +128,10 @@ impl Candidacy {
 }
 
 impl JoinedElection {
-    pub(super) fn new(node: &Node, mut task: ElectionTask, takes_turns: bool) -> Self {
+    pub(super) fn new(node: &Node, mut task: ElectionTask, uses_lock_queue: bool) -> Self {
         let handle = task.handle.clone();
         let voters = node.scoped(&handle.candidate_info().election);
-        let (releases, notifications) = node.shared.resources.attach(&mut task, voters, takes_turns);
+        let (releases, notifications) = node.shared.resources.attach(&mut task, voters, uses_lock_queue);
         Self {
             task,
             node: node.clone(),

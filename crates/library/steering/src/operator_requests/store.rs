@@ -27,7 +27,7 @@ pub enum StoredPause {
 
 /// The result of [`RequestStore::replace`].
 #[derive(Debug, Default)]
-pub struct Replaced {
+pub struct ReplaceOutcome {
     /// The requests of the same name that the voters had before the write.
     pub before: Vec<Note>,
     /// The voters that have not stored the note, and why.
@@ -88,7 +88,7 @@ impl RequestStore<'_> {
 
     /// Like [`Self::publish`], but each voter also returns its previous request, atomically. So of two
     /// writers that reach a quorum, at least one sees the other's request.
-    pub async fn replace(self, note: &Note, audience: Audience) -> Replaced {
+    pub async fn replace(self, note: &Note, audience: Audience) -> ReplaceOutcome {
         let write = async |ScopedVoter { voter, scope }: &ScopedVoter| {
             let key = match (Storage::of(&note.text), election_of(note)) {
                 (Storage::PerElection, Some(election)) => switchover_key(scope, election),
@@ -101,13 +101,13 @@ impl RequestStore<'_> {
                 .await
         };
         let results: Vec<_> = self.0.request_all(&write).await;
-        let mut replaced = Replaced::default();
+        let mut replaced = ReplaceOutcome::default();
         for (voter, result) in results {
             let error = result.map_or_else(Some, |mut lists| {
                 let after = lists.pop().unwrap_or_default();
                 replaced.before.extend(lists.into_iter().flatten().filter(|other| other.name == note.name));
                 let problem = "somebody has made a new request meanwhile, which stays in force";
-                OperatorRequests::is_overruled(note, &after)
+                OperatorRequests::is_withdrawal_superseded(note, &after)
                     .then(|| VoterError::new(VoterErrorKind::Other).with_problem(problem))
             });
             replaced.failed.extend(error.map(|error| (self.0.voter_name(voter), error)));

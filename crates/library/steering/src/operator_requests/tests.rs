@@ -162,7 +162,7 @@ fn longer_of_two_pauses_applies() {
 }
 
 #[test]
-fn repair_of_full_voter_skips_evicted_tombstones() {
+fn repair_does_not_rewrite_resume_records_evicted_from_full_voter() {
     let mut requests = OperatorRequests::default();
     let mut paused = Vec::new();
     let mut resumed = Vec::new();
@@ -190,7 +190,7 @@ fn repair_of_full_voter_skips_evicted_tombstones() {
 
 /// Else a candidate that starts later would find only the overtaken request, and wait for it for an hour.
 #[test]
-fn switchover_tombstone_reaches_shared_and_per_election_keys() {
+fn end_of_switchover_is_written_to_shared_and_per_election_keys() {
     let request = Switchover { to: "1".into(), identity: "a".into(), term: 7, by: "ann".into(), cause: None };
     let now = Now::default();
     for order in [[Storage::Shared, Storage::PerElection], [Storage::PerElection, Storage::Shared]] {

@@ -10,7 +10,7 @@ use quorate_runtime::Pause;
 use super::change_log::ChangeLog;
 use super::entry::SteeringEntry;
 use super::handover_limit::{Handover, MAX_CONCURRENT_HANDOVERS};
-use super::propagation::Propagation;
+use super::propagation::RequestPropagationWait;
 use super::rule::{Contenders, HandoverDelay, HandoverReason, Placement, PlacementInputs, decide_placement};
 use crate::operator_requests::Switchover;
 use crate::operator_requests::known::KnownRequests;
@@ -34,7 +34,7 @@ pub(crate) struct DecisionInputs<'a> {
     /// Whether the list of candidates is outdated, and a read that may refresh it is due or under way.
     pub(crate) awaits_roster: bool,
     /// Whether the candidacy may assume that it knows all pauses.
-    pub(crate) knows_pauses: bool,
+    pub(crate) assumes_all_pauses_known: bool,
     /// The shortest delay before this candidate campaigns for a free election.
     pub(crate) min_defer: Duration,
     /// Whether some members of the set are missing from the list of candidates.
@@ -42,9 +42,9 @@ pub(crate) struct DecisionInputs<'a> {
     /// The time after which all other candidates must have read a new pause.
     pub(crate) max_propagation: Duration,
     /// Whether this candidate lets candidates of a proven revision go first.
-    pub(crate) yields_to_proven: bool,
+    pub(crate) yields_to_proven_revision: bool,
     /// Whether a leadership that began as a trial still has to stay with this candidate.
-    pub(crate) keeps_trial: bool,
+    pub(crate) keeps_trial_leadership: bool,
 }
 
 /// What the last decision leaves to do.
@@ -52,7 +52,7 @@ pub(crate) struct DecisionInputs<'a> {
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub(crate) struct PendingActions {
     /// The next decision may differ without new data from the voters, as time passes or leaders change.
-    pub(crate) may_change: bool,
+    pub(crate) decision_may_change: bool,
     /// Whether this leader delays a handover until the other candidates have read the pause or switchover that causes it.
     pub(crate) awaits_propagation: bool,
     /// Whether the next status update notifies all candidates, so that each reads the operator requests and writes
@@ -60,7 +60,7 @@ pub(crate) struct PendingActions {
     /// with every update would loop.
     pub(crate) must_notify_peers: bool,
     /// Whether another candidate is expected to report soon if it can take over. The voters are then read more often.
-    pub(crate) awaits_others: bool,
+    pub(crate) awaits_successor_status: bool,
 }
 
 /// The working state of one pass over a candidacy's elections.
@@ -69,7 +69,7 @@ pub(super) struct Decision<'a> {
     pub(super) contenders: Contenders<'a>,
     /// The wait for other candidates to read an operator request. Shared by all elections that first see a
     /// request in this pass.
-    pub(super) propagation: Option<Arc<Propagation>>,
+    pub(super) propagation: Option<Arc<RequestPropagationWait>>,
     /// Whether higher-priority candidates are known to be alive. Computed when the first election considers a failback.
     pub(super) responsive: Option<ResponsivePeers>,
     pub(super) roster_at_failback: &'a mut Option<Roster>,
@@ -98,8 +98,9 @@ impl Decision<'_> {
         pause: Option<&(Pause, Moment)>,
         switchover: Option<Switchover>,
     ) {
-        let DecisionInputs { now, knows_pauses, min_defer, yields_to_proven, .. } = *self.inputs;
-        if pause.is_none() && !knows_pauses {
+        let DecisionInputs { now, assumes_all_pauses_known, min_defer, yields_to_proven_revision, .. } =
+            *self.inputs;
+        if pause.is_none() && !assumes_all_pauses_known {
             return;
         }
         entry.update_switchover_target(switchover.as_ref(), &self.contenders, self.inputs);
@@ -132,7 +133,7 @@ impl Decision<'_> {
             leads,
             is_switchover_target: entry.is_switchover_target(now),
             may_fail_back: entry.failback_backoff.may_begin(now),
-            yields_to_proven,
+            yields_to_proven_revision,
             is_reserved_for_preferred: entry.reserved_since.is_some(),
             has_handed_over: entry.last_handover.is_some(),
             is_election_set: self.inputs.is_election_set,
@@ -140,7 +141,7 @@ impl Decision<'_> {
         let Placement { defer, hand_over, .. } = placement;
         let for_new_name = ttl / NEW_ELECTION_DELAY_TTL_DIVISOR;
         let is_new = entry.reserved_since.is_some_and(|since| now.observer_elapsed(since) < for_new_name);
-        self.pending_actions.may_change |= is_new;
+        self.pending_actions.decision_may_change |= is_new;
         let defer = defer.max(min_defer).max(if is_new { for_new_name } else { Duration::ZERO });
         if entry.handle.holds(now) {
             entry.control.defer_after_leadership(defer);
@@ -148,7 +149,7 @@ impl Decision<'_> {
             entry.control.defer(defer);
         }
         entry.defers = !defer.is_zero() && defer != Duration::MAX;
-        self.pending_actions.awaits_others |= entry.defers && handle.leader(now).is_none();
+        self.pending_actions.awaits_successor_status |= entry.defers && handle.leader(now).is_none();
         let shown = pause.map(|(pause, _)| pause);
         if handle.set_pause(shown) {
             self.log.pause(election, shown, pause == self.inputs.requests.global_pause(now));
@@ -213,7 +214,7 @@ impl Decision<'_> {
             let has_others = inputs.roster.present(inputs.now).any(|peer| peer.id != inputs.me.id);
             self.pending_actions.must_notify_peers |=
                 reason == HandoverReason::Pause && has_others && !inputs.has_unlisted_members;
-            Arc::clone(self.propagation.get_or_insert_with(|| Arc::new(Propagation::new(inputs))))
+            Arc::clone(self.propagation.get_or_insert_with(|| Arc::new(RequestPropagationWait::new(inputs))))
         });
         let Some(took) = propagation.took(reason, inputs) else {
             // Candidates that are missing from the list cannot acknowledge a pause. The leader then waits for

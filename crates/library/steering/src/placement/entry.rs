@@ -8,7 +8,7 @@ use quorate_proto::{Moment, Term};
 use quorate_runtime::{CandidateControl, SteeringHandle};
 
 use super::handover_limit::Handover;
-use super::propagation::Propagation;
+use super::propagation::RequestPropagationWait;
 use super::retries::Backoff;
 use super::rule::{Contenders, HandoverDelay, Placement};
 use super::seen_terms::SeenTerms;
@@ -26,7 +26,7 @@ pub(crate) struct SteeringEntry {
     pub(crate) balance_action: BalanceAction,
     /// Since when the balancer has seen no leader.
     pub(crate) leaderless_since: Option<Moment>,
-    pub(super) propagation: Option<Arc<Propagation>>,
+    pub(super) propagation: Option<Arc<RequestPropagationWait>>,
     pub(super) propagates_pause: bool,
     pub(super) last_handover: Option<Handover>,
     /// This candidate leaves a free election to a chosen or preferred candidate for a while.
@@ -102,7 +102,7 @@ impl SteeringEntry {
         // higher priority, but not to balancing, which would send the work back to where it was not ready.
         let is_choice_over = match self.switchover_cause {
             None => false,
-            Some(SwitchoverCause::Trial) => !inputs.keeps_trial,
+            Some(SwitchoverCause::Trial) => !inputs.keeps_trial_leadership,
             Some(SwitchoverCause::Unready) => {
                 self.balance_action == BalanceAction::Campaign && contenders.has_preferred()
             }

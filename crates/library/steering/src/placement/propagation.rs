@@ -15,7 +15,7 @@ pub(crate) const MIN_PROPAGATION: Duration = Duration::from_millis(200);
 
 /// A leader's wait for the other candidates to read an operator request. Shared by all elections that learn of
 /// their requests at the same time.
-pub(crate) struct Propagation {
+pub(crate) struct RequestPropagationWait {
     begun: Moment,
     /// The candidates' statuses when the wait began, against which later heartbeats are compared. `None` if
     /// they could not be read, in which case no status proves that its candidate knows the request.
@@ -24,7 +24,7 @@ pub(crate) struct Propagation {
     took: OnceLock<Duration>,
 }
 
-impl Propagation {
+impl RequestPropagationWait {
     pub(crate) fn new(inputs: &DecisionInputs<'_>) -> Self {
         let before = inputs.is_roster_current.then(|| inputs.roster.clone());
         Self { begun: inputs.now, before, took: OnceLock::new() }
@@ -62,7 +62,7 @@ mod tests {
     use crate::operator_requests::known::KnownRequests;
 
     #[test]
-    fn stale_roster_forces_full_pause_propagation_wait() {
+    fn pause_waits_maximum_propagation_time_if_candidate_list_is_stale() {
         let begun = Moment::default();
         let max_propagation = MIN_PROPAGATION * 10;
         let roster_with = |heartbeat| {
@@ -81,15 +81,15 @@ mod tests {
             roster: &before,
             is_roster_current: true,
             awaits_roster: false,
-            knows_pauses: true,
+            assumes_all_pauses_known: true,
             min_defer: Duration::ZERO,
             has_unlisted_members: false,
             max_propagation,
-            yields_to_proven: false,
-            keeps_trial: false,
+            yields_to_proven_revision: false,
+            keeps_trial_leadership: false,
         };
         let is_over = |is_roster_current, waited| {
-            let propagation = Propagation::new(&DecisionInputs { is_roster_current, ..current });
+            let propagation = RequestPropagationWait::new(&DecisionInputs { is_roster_current, ..current });
             let later = DecisionInputs { now: begun.plus(waited), roster: &after, ..current };
             propagation.took(HandoverReason::Pause, &later).is_some()
         };

@@ -88,7 +88,7 @@ pub(crate) struct Contenders<'a> {
     /// The able candidates with a higher priority than `me`.
     preferred: Vec<&'a CandidateStatus>,
     /// How many distinct higher priorities the able candidates have, up to `MAX_PRIORITY_LEVELS`. Each adds to the campaign delay.
-    levels: u32,
+    higher_priority_levels: u32,
 }
 
 /// The inputs of [`decide_placement`] for one election.
@@ -110,7 +110,7 @@ pub(crate) struct PlacementInputs<'a> {
     /// Whether the last handover to a higher priority is long enough ago.
     pub(crate) may_fail_back: bool,
     /// Whether this candidate's revision is unproven, and a candidate of a proven one could lead.
-    pub(crate) yields_to_proven: bool,
+    pub(crate) yields_to_proven_revision: bool,
     /// Whether the election is reserved for a higher-priority candidate whose list of election names differed.
     pub(crate) is_reserved_for_preferred: bool,
     /// Whether the election belongs to a set. If so, `contenders` lacks the processes that have a different
@@ -131,9 +131,11 @@ impl<'a> Contenders<'a> {
         let (able, unable): (Vec<_>, Vec<_>) =
             all.filter(|peer| peer.id != me.id).partition(|peer| peer.unable.is_none());
         let preferred: Vec<_> = able.iter().copied().filter(|peer| peer.priority > me.priority).collect();
-        let levels: BTreeSet<u16> = preferred.iter().map(|peer| peer.priority).collect();
-        let levels = u32::try_from(levels.len()).unwrap_or(MAX_PRIORITY_LEVELS).min(MAX_PRIORITY_LEVELS);
-        Self { me, unable, able, preferred, levels }
+        let higher_priority_levels: BTreeSet<u16> = preferred.iter().map(|peer| peer.priority).collect();
+        let higher_priority_levels = u32::try_from(higher_priority_levels.len())
+            .unwrap_or(MAX_PRIORITY_LEVELS)
+            .min(MAX_PRIORITY_LEVELS);
+        Self { me, unable, able, preferred, higher_priority_levels }
     }
 
     pub(crate) fn has_preferred(&self) -> bool {
@@ -165,7 +167,7 @@ pub(crate) fn decide_placement(view: &PlacementInputs<'_>) -> Placement {
         has_handed_over,
         is_switchover_target,
         may_fail_back,
-        yields_to_proven,
+        yields_to_proven_revision,
         is_reserved_for_preferred,
         is_election_set,
     } = *view;
@@ -173,7 +175,8 @@ pub(crate) fn decide_placement(view: &PlacementInputs<'_>) -> Placement {
         let hand_over = leads.map(|_| HandoverReason::Pause);
         return Placement { defer: Duration::MAX, hand_over, reason: PlacementReason::Paused };
     }
-    let for_proven = if yields_to_proven { ttl / UNPROVEN_DELAY_TTL_DIVISOR } else { Duration::ZERO };
+    let for_proven =
+        if yields_to_proven_revision { ttl / UNPROVEN_DELAY_TTL_DIVISOR } else { Duration::ZERO };
     let within_share =
         |defer| if balance_action == BalanceAction::Watch { Duration::MAX } else { defer + for_proven };
     if let Some(Switchover { to, identity, term, cause, .. }) = switchover {
@@ -216,12 +219,12 @@ pub(crate) fn decide_placement(view: &PlacementInputs<'_>) -> Placement {
     } else {
         (balance_action == BalanceAction::HandOver).then_some(HandoverReason::Balance)
     };
-    let defer = ttl / PRIORITY_DELAY_TTL_DIVISOR * contenders.levels + for_proven;
+    let defer = ttl / PRIORITY_DELAY_TTL_DIVISOR * contenders.higher_priority_levels + for_proven;
     let (defer, reason) = match balance_action {
         // An election that was handed over for balance must not be won again.
         BalanceAction::Watch | BalanceAction::HandOver => (Duration::MAX, PlacementReason::OutsideShare),
         BalanceAction::Campaign if contenders.has_preferred() => (defer, PlacementReason::LowerPriority),
-        BalanceAction::Campaign if yields_to_proven => (defer, PlacementReason::Unproven),
+        BalanceAction::Campaign if yields_to_proven_revision => (defer, PlacementReason::Unproven),
         BalanceAction::Campaign => (defer, PlacementReason::NoDelay),
     };
     Placement { defer, hand_over, reason }
@@ -260,7 +263,7 @@ mod tests {
             leads: None,
             is_switchover_target,
             may_fail_back,
-            yields_to_proven: false,
+            yields_to_proven_revision: false,
         };
         decide_placement(&change(view))
     }

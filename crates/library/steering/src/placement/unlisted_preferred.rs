@@ -10,7 +10,7 @@ use quorate_proto::Moment;
 use quorate_proto::balance::MemberId;
 
 #[derive(Default)]
-pub(crate) struct UnlistedPreferred {
+pub(crate) struct UnlistedPreferredCandidates {
     /// The members of the set that had a higher priority in the last list of candidates.
     listed: BTreeSet<MemberId>,
     /// Higher-priority members of the set that have left the list of candidates, but still seem to lead.
@@ -19,7 +19,7 @@ pub(crate) struct UnlistedPreferred {
     since: Option<Moment>,
 }
 
-impl UnlistedPreferred {
+impl UnlistedPreferredCandidates {
     /// Returns since when the processes' lists of election names have differed, once that is certain. `leaders`
     /// has each leader's last renewal, which a poll may show up to `poll_lag` late.
     pub(crate) fn update(

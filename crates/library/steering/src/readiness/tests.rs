@@ -44,7 +44,7 @@ fn readiness_follows_lease_and_voter_state() {
         (leader, [Ready, Ready, NO, Ready]),
         (Facts { lease: Lease::Ending, ..leader }, [NO, NO, NO, Ready]),
         (Facts { is_able: false, ..leader }, [Ready, Ready, NO, NO]),
-        (Facts { has_no_names: true, ..Facts::default() }, [NO, NO, NO, Ready]),
+        (Facts { has_no_election_names: true, ..Facts::default() }, [NO, NO, NO, Ready]),
         (Facts { inert_reason, ..standby }, [NO, NO, inert, inert]),
         (Facts { inert_reason, ..leader }, [Ready, Ready, NO, inert]),
         (Facts { inert_reason, ..Facts::default() }, [NO; 4]),
@@ -93,7 +93,10 @@ fn unproven_revision_blocks_only_pod_readiness() {
         assert_table(&[
             (leader(with_revision(revision)), [Ready, unproven, NO, unproven]),
             (standby(with_revision(revision)), [NO, unproven, Ready, unproven]),
-            (Facts { has_no_names: true, ..standby(with_revision(revision)) }, [NO, NO, Ready, Ready]),
+            (
+                Facts { has_no_election_names: true, ..standby(with_revision(revision)) },
+                [NO, NO, Ready, Ready],
+            ),
         ]);
     }
     for revision in &[Proven, Untried].map(RevisionStatus::example) {

@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn stale_record_does_not_restore_revoked_or_reset_proof() {
+    fn merging_stale_record_does_not_mark_revision_proven_again() {
         let mut proven = Record::default();
         proven.set_proven(true);
         let mut withdrawn = proven;

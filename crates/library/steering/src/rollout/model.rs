@@ -113,7 +113,7 @@ fn failed_revision_leads_only_until_proven_pod_returns() {
 }
 
 #[test]
-fn failover_allows_start_as_slow_as_last_trial() {
+fn new_leader_gets_as_much_startup_time_as_last_trial_needed() {
     let mut model = ClusterModel::new(3, Strategy::Default, 1);
     model.options.trial_timeout = TrialTimeout::Guessed(Duration::from_mins(2));
     model.roll_out(Behavior::ReadyAfter(Duration::from_mins(6)));

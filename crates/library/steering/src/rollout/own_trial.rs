@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_proto::Moment;
 
-use super::Facts;
+use super::RolloutInputs;
 
 /// How far a trial that this process has requested has got.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -27,7 +27,7 @@ impl OwnTrial {
 
     /// Returns `true` once if the trial was missed: its request has ended, and this process has not led.
     /// Assumes that a request appears at the voters within `ttl`.
-    pub(super) fn step(&mut self, facts: &Facts<'_>, ttl: Duration) -> bool {
+    pub(super) fn step(&mut self, facts: &RolloutInputs<'_>, ttl: Duration) -> bool {
         let leads = !facts.own_work.is_empty();
         match self {
             Self::Awaited { .. } if leads => *self = Self::Running,

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use super::peers::{Peers, Relation};
-use super::{Facts, WorkPolicy};
+use super::{RolloutInputs, WorkPolicy};
 use crate::revision::MAX_TRIALS;
 use crate::revision::reports::TrialReport;
 use crate::roster::CandidateStatus;
 use crate::roster::work::WorkNote;
 
 /// Work may take this many times its last measured start time to get ready.
-const START_FACTOR: u64 = 2;
+const STARTUP_TIMEOUT_FACTOR: u64 = 2;
 /// Each trial that an operator requests doubles the default timeout, at most this often: from 2 min to 2 h.
 const MAX_RETRY_DOUBLINGS: u32 = 6;
 
@@ -68,7 +68,7 @@ impl Timeouts {
 
     /// Records start times. Standbys copy their leader's, because Kubernetes may delete that pod before the
     /// trial.
-    pub(super) fn learn(&mut self, facts: &Facts<'_>, peers: Peers<'_>) {
+    pub(super) fn learn(&mut self, facts: &RolloutInputs<'_>, peers: Peers<'_>) {
         let start_s = |peer: &&CandidateStatus| peer.revision.as_ref()?.start_s;
         let measured = facts.own_work.iter().filter_map(|work| work.ready_after).max();
         let measured = if self.is_measurable { measured.map(seconds_rounded_up) } else { None };
@@ -87,22 +87,27 @@ impl Timeouts {
             return self.configured.for_attempt(attempts);
         }
         let by_attempt = self.configured.for_attempt(attempts.saturating_sub(report.missed));
-        let by_start = self.allowance(self.proven_start_s).unwrap_or(self.configured.for_attempt(MAX_TRIALS));
+        let by_start =
+            self.allowed_startup_time(self.proven_start_s).unwrap_or(self.configured.for_attempt(MAX_TRIALS));
         by_attempt.max(by_start).saturating_mul(1 << report.retries.min(MAX_RETRY_DOUBLINGS))
     }
 
     /// How long another revision's work may stay unready before this revision is tried again in its place.
     pub(super) fn for_other_revision(&self) -> Duration {
-        self.configured.for_attempt(1).max(self.allowance(self.proven_start_s).unwrap_or_default())
+        self.configured.for_attempt(1).max(self.allowed_startup_time(self.proven_start_s).unwrap_or_default())
     }
 
     /// The shortest start timeout for this revision's work once the revision is proven.
     pub(super) fn for_failover(&self) -> Duration {
-        self.allowance(self.own_start_s).unwrap_or_default()
+        self.allowed_startup_time(self.own_start_s).unwrap_or_default()
     }
 
-    fn allowance(&self, start_s: Option<u64>) -> Option<Duration> {
-        if self.is_adaptive { Some(Duration::from_secs(start_s?.saturating_mul(START_FACTOR))) } else { None }
+    fn allowed_startup_time(&self, start_s: Option<u64>) -> Option<Duration> {
+        if self.is_adaptive {
+            Some(Duration::from_secs(start_s?.saturating_mul(STARTUP_TIMEOUT_FACTOR)))
+        } else {
+            None
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use super::last_pod::{StallDetector, deletion_time};
 use super::own_trial::OwnTrial;
 use super::peers::{Peers, PodOwner, Relation};
 use super::timeouts::Timeouts;
-use super::{Facts, OtherElection, PlannedSwitchover, Revision, WorkPolicy};
+use super::{OtherElection, PlannedSwitchover, Revision, RolloutInputs, WorkPolicy};
 use crate::notes::digest::Digest;
 use crate::operator_requests::SwitchoverCause;
 use crate::pacing::{NOTE_TTL_INTERVALS, interval};
@@ -51,7 +51,7 @@ enum TrialEligibility {
 
 /// Which revisions have had candidates, as of the last step.
 #[derive(Debug)]
-struct Presence {
+struct SeenRevisions {
     /// When each revision last had a candidate, or was first heard of.
     seen: BTreeMap<Digest, Moment>,
     last_step: Moment,
@@ -69,15 +69,15 @@ pub(super) struct Trials {
     own_trial: OwnTrial,
     /// The term that an operator's last switchover to this candidate was to end.
     last_retry: Option<Term>,
-    presence: Presence,
+    seen_revisions: SeenRevisions,
     standing: RevisionStanding,
-    yields_to_proven: bool,
+    yields_to_proven_revision: bool,
     /// This revision has been seen to lead while it was unproven.
     has_led: bool,
     /// When this revision last led or was tried, or the process began. The backoff starts here.
-    last_try: Moment,
+    backoff_started_at: Moment,
     /// When the work of another revision was last seen to be ready, or the process began.
-    other_ready_at: Moment,
+    other_revision_ready_at: Moment,
     last_unproven: Moment,
     wants_trial_since: Option<Moment>,
     /// The `min_ready` of the only remaining pod of an old revision, while there is one.
@@ -105,14 +105,14 @@ impl Trials {
             reports,
             own_trial: OwnTrial::Idle,
             last_retry: None,
-            presence: Presence { seen: BTreeMap::new(), last_step: now },
+            seen_revisions: SeenRevisions { seen: BTreeMap::new(), last_step: now },
             // Start as pending even if the saved state says proven: other candidates may know that the revision
             // has failed since.
             standing: RevisionStanding::Pending,
-            yields_to_proven: true,
+            yields_to_proven_revision: true,
             has_led: false,
-            last_try: now,
-            other_ready_at: now,
+            backoff_started_at: now,
+            other_revision_ready_at: now,
             last_unproven: now,
             wants_trial_since: None,
             last_old_pod: None,
@@ -152,8 +152,8 @@ impl Trials {
         self.standing == RevisionStanding::Proven
     }
 
-    pub(super) fn yields_to_proven(&self) -> bool {
-        self.yields_to_proven
+    pub(super) fn yields_to_proven_revision(&self) -> bool {
+        self.yields_to_proven_revision
     }
 
     pub(super) fn watches_leaders(&self) -> bool {
@@ -181,7 +181,7 @@ impl Trials {
     /// Whether an election won for a trial must stay with this candidate. Once the revision is proven, the
     /// process needs a moment to get its share of a set. The last old pod may have a higher priority, and must
     /// not take the work back before it is deleted.
-    pub(super) fn keeps_trial(&self, now: Moment) -> bool {
+    pub(super) fn keeps_trial_leadership(&self, now: Moment) -> bool {
         let deletion = self.last_old_pod.map_or(Duration::ZERO, |_| deletion_time(self.revision.min_ready));
         !self.is_proven() || now.observer_elapsed(self.last_unproven) < self.ttl.max(deletion)
     }
@@ -199,7 +199,7 @@ impl Trials {
         self.report().has_trials_left(self.record())
     }
 
-    pub(super) fn step(&mut self, facts: &Facts<'_>) -> Option<PlannedSwitchover> {
+    pub(super) fn step(&mut self, facts: &RolloutInputs<'_>) -> Option<PlannedSwitchover> {
         self.pod_owner.cluster_mark.clone_from(&facts.me.cluster);
         let before = self.record();
         self.learn(facts);
@@ -218,23 +218,24 @@ impl Trials {
         self.timeouts.learn(facts, Peers { pod_owner: &self.pod_owner, ledger: &self.ledger });
         let record = self.record();
         if record != before {
-            self.last_try = facts.now;
+            self.backoff_started_at = facts.now;
         }
         if record.is_proven() {
             self.standing = RevisionStanding::Proven;
-            self.yields_to_proven = false;
+            self.yields_to_proven_revision = false;
             self.has_led = false;
             self.wants_trial_since = None;
             self.no_trial_reason = Some("this revision is proven");
             return None;
         }
         self.last_unproven = facts.now;
-        let can_take_over =
-            |one: &&CandidateStatus| one.is_able_soon() && self.peers().is_proven_other_revision(one);
-        self.yields_to_proven = facts.others.iter().any(can_take_over);
+        let can_take_over = |one: &&CandidateStatus| {
+            one.can_lead_now_or_after_handover() && self.peers().is_proven_other_revision(one)
+        };
+        self.yields_to_proven_revision = facts.others.iter().any(can_take_over);
         self.standing = self.unproven_standing(facts, &eligibilities);
         if self.standing == RevisionStanding::Trial {
-            self.last_try = facts.now;
+            self.backoff_started_at = facts.now;
             self.has_led = true;
         } else if self.has_led
             && eligibilities.iter().any(|eligibility| matches!(eligibility, TrialEligibility::Open { .. }))
@@ -248,24 +249,24 @@ impl Trials {
             .iter()
             .any(|eligibility| matches!(eligibility, TrialEligibility::Open { is_ready: true, .. }))
         {
-            self.other_ready_at = facts.now;
+            self.other_revision_ready_at = facts.now;
         }
         self.request_trial(facts, &eligibilities)
     }
 
     /// Merges the trial counts of this workload's candidates, and forgets revisions that have had no candidate for a while.
-    fn learn(&mut self, facts: &Facts<'_>) {
+    fn learn(&mut self, facts: &RolloutInputs<'_>) {
         let now = facts.now;
-        if now.observer_elapsed(std::mem::replace(&mut self.presence.last_step, now)) > MAX_STEP_GAP {
-            self.presence.seen.clear();
+        if now.observer_elapsed(std::mem::replace(&mut self.seen_revisions.last_step, now)) > MAX_STEP_GAP {
+            self.seen_revisions.seen.clear();
         }
         self.ledger.record_mut(self.pod_owner.revision);
-        self.presence.seen.insert(self.pod_owner.revision, now);
+        self.seen_revisions.seen.insert(self.pod_owner.revision, now);
         for note in facts.others.iter().filter_map(|one| self.pod_owner.revision_of(one)) {
             self.ledger.merge(&note.ledger);
-            self.presence.seen.insert(note.id(), now);
+            self.seen_revisions.seen.insert(note.id(), now);
         }
-        let is_present = |revision: Digest| self.presence.seen.get(&revision) == Some(&now);
+        let is_present = |revision: Digest| self.seen_revisions.seen.get(&revision) == Some(&now);
         let rank = |revision, record: Record| {
             (revision == self.pod_owner.revision, is_present(revision), !record.is_blank())
         };
@@ -274,19 +275,22 @@ impl Trials {
             self.ledger.iter().any(|(revision, record)| record.is_proven() && is_present(revision));
         let mut seen = BTreeMap::new();
         for (revision, record) in self.ledger.clone().iter() {
-            let last_seen =
-                if record.is_blank() { now } else { *self.presence.seen.get(&revision).unwrap_or(&now) };
+            let last_seen = if record.is_blank() {
+                now
+            } else {
+                *self.seen_revisions.seen.get(&revision).unwrap_or(&now)
+            };
             let lasts = if record.is_proven() { PROOF_TTL } else { FAILURE_TTL };
             if has_proven && now.observer_elapsed(last_seen) >= lasts {
                 self.ledger.record_mut(revision).reset();
             }
             seen.insert(revision, last_seen);
         }
-        self.presence.seen = seen;
+        self.seen_revisions.seen = seen;
     }
 
     /// Marks the revision as proven or unproven, according to the results of this candidate's work.
-    fn record_own_work(&mut self, facts: &Facts<'_>) {
+    fn record_own_work(&mut self, facts: &RolloutInputs<'_>) {
         let mut ready = facts.own_work.iter().filter(|work| work.state == Some(WorkState::Ready));
         // One failing election of a set says nothing about the revision.
         let has_failed = facts.results.has_failed && ready.clone().next().is_none();
@@ -308,7 +312,7 @@ impl Trials {
     }
 
     /// Merges the trial reports of this workload, and adds the outcome of this candidate's trial.
-    fn update_reports(&mut self, facts: &Facts<'_>) {
+    fn update_reports(&mut self, facts: &RolloutInputs<'_>) {
         let notes = facts.others.iter().filter_map(|one| self.pod_owner.revision_of(one));
         self.reports.merge(notes.map(|note| &note.reports), &self.ledger, self.pod_owner.revision);
         let is_retry = facts.requested_term.is_some_and(|term| self.last_retry.replace(term) != Some(term));
@@ -333,11 +337,11 @@ impl Trials {
     }
 
     /// Records why the work of this unproven revision has failed at this candidate.
-    pub(super) fn record_cause(&mut self, facts: &Facts<'_>, cause: FailureCause) {
+    pub(super) fn record_cause(&mut self, facts: &RolloutInputs<'_>, cause: FailureCause) {
         self.publish(facts, |report| report.cause = Some(cause));
     }
 
-    fn publish(&mut self, facts: &Facts<'_>, change: impl FnOnce(&mut TrialReport)) {
+    fn publish(&mut self, facts: &RolloutInputs<'_>, change: impl FnOnce(&mut TrialReport)) {
         let mut report = TrialReport {
             name: self.revision.name.clone(),
             generation: self.record().generation(),
@@ -350,7 +354,7 @@ impl Trials {
 
     /// Resets this proven revision to unproven if the rollout has stalled, so that a new trial takes the work
     /// from the last old pod.
-    fn reset_if_stalled(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) {
+    fn reset_if_stalled(&mut self, facts: &RolloutInputs<'_>, eligibilities: &[TrialEligibility]) {
         let last_pods = facts.others.iter().filter_map(|one| self.pod_owner.last_old_pod(one, facts.others));
         self.last_old_pod = last_pods.map(|note| Duration::from_secs(note.min_ready_s)).max();
         let is_waiting = self.record().is_proven()
@@ -365,7 +369,7 @@ impl Trials {
         }
     }
 
-    fn eligibility(&self, election: &OtherElection<'_>, facts: &Facts<'_>) -> TrialEligibility {
+    fn eligibility(&self, election: &OtherElection<'_>, facts: &RolloutInputs<'_>) -> TrialEligibility {
         if election.is_paused_or_inert {
             return TrialEligibility::Closed;
         }
@@ -376,7 +380,8 @@ impl Trials {
             // The leader is not in the list of candidates. Wait before ruling out a trial: the voters may have
             // lost its status, which it rewrites regularly.
             let is_unlisted = election.led_for >= interval(self.ttl) * NOTE_TTL_INTERVALS
-                && facts.now.observer_elapsed(self.other_ready_at) >= interval(self.ttl) * NOTE_TTL_INTERVALS;
+                && facts.now.observer_elapsed(self.other_revision_ready_at)
+                    >= interval(self.ttl) * NOTE_TTL_INTERVALS;
             return if is_unlisted { TrialEligibility::Closed } else { TrialEligibility::Unknown };
         };
         // Ignore the last old pod's priority, or a release that lowers the priority would wait for ever.
@@ -398,7 +403,11 @@ impl Trials {
         }
     }
 
-    fn unproven_standing(&self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) -> RevisionStanding {
+    fn unproven_standing(
+        &self,
+        facts: &RolloutInputs<'_>,
+        eligibilities: &[TrialEligibility],
+    ) -> RevisionStanding {
         let record = self.record();
         let is_closed = !eligibilities.is_empty()
             && eligibilities.iter().all(|eligibility| *eligibility == TrialEligibility::Closed);
@@ -421,7 +430,7 @@ impl Trials {
 
     /// Whether a trial is wanted or under way. Trials are counted in advance, so no pod may report failure
     /// yet.
-    fn is_trial_pending(&self, facts: &Facts<'_>) -> bool {
+    fn is_trial_pending(&self, facts: &RolloutInputs<'_>) -> bool {
         // Ignore another status with this pod's name: it was left by an earlier process that was killed.
         let is_trying = |one: &&CandidateStatus| {
             one.identity != facts.me.identity
@@ -438,7 +447,7 @@ impl Trials {
     /// Asks for a trial if one is due, and no candidate with a lower ID wants one.
     fn request_trial(
         &mut self,
-        facts: &Facts<'_>,
+        facts: &RolloutInputs<'_>,
         eligibilities: &[TrialEligibility],
     ) -> Option<PlannedSwitchover> {
         let due = self.due_trial(facts, eligibilities);
@@ -469,7 +478,7 @@ impl Trials {
         if is_ready {
             self.own_trial = OwnTrial::Awaited { election: election.to_owned(), since: facts.now };
         }
-        self.last_try = facts.now;
+        self.backoff_started_at = facts.now;
         self.wants_trial_since = None;
         Some(PlannedSwitchover {
             election: election.to_owned(),
@@ -482,14 +491,14 @@ impl Trials {
     /// The election and the term that a trial may interrupt now, and whether its work is ready; or why there is none.
     fn due_trial<'a>(
         &self,
-        facts: &Facts<'a>,
+        facts: &RolloutInputs<'a>,
         eligibilities: &[TrialEligibility],
     ) -> Result<(&'a str, Term, bool), &'static str> {
         let attempts = self.record().attempts;
         let has_trials_left = self.has_trials_left();
         let backoff_factor = attempts.checked_sub(1).map_or(0, |doublings| 1 << doublings.min(MAX_DOUBLINGS));
-        let must_back_off =
-            facts.now.observer_elapsed(self.last_try) < self.ttl * BASE_BACKOFF_TTLS * backoff_factor;
+        let must_back_off = facts.now.observer_elapsed(self.backoff_started_at)
+            < self.ttl * BASE_BACKOFF_TTLS * backoff_factor;
         let blockers = [
             (self.standing == RevisionStanding::Trial, "this revision leads already"),
             (facts.me.unable.is_some(), "this candidate is unable to lead"),
@@ -508,7 +517,7 @@ impl Trials {
         }
         // Work that is not ready may only be slow. It gets more time each time, so that two revisions cannot keep
         // interrupting each other's start.
-        let unready_for = facts.now.observer_elapsed(self.other_ready_at);
+        let unready_for = facts.now.observer_elapsed(self.other_revision_ready_at);
         let is_overdue = |led_for: Duration| {
             led_for.min(unready_for) >= self.timeouts.for_other_revision().saturating_mul(backoff_factor)
         };

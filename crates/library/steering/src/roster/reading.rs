@@ -54,7 +54,7 @@ pub(crate) struct NotesRead {
     /// The voters in `responded` are a quorum.
     pub(crate) has_quorum: bool,
     /// The request to a voter was split, so a candidate list may be missing, or older than `requests`.
-    pub(crate) is_split: bool,
+    pub(crate) was_request_split: bool,
 }
 
 struct Request {
@@ -69,7 +69,7 @@ struct Response {
     /// The switchovers from the keys of single elections.
     switchovers: Vec<Note>,
     requests: VoterNotes,
-    is_split: bool,
+    was_request_split: bool,
 }
 
 impl ReadInFlight {
@@ -136,8 +136,8 @@ impl NotesRead {
         self.responded.iter().copied().collect()
     }
 
-    fn add(&mut self, voter: usize, Response { lists, switchovers, requests, is_split }: Response) {
-        self.is_split |= is_split;
+    fn add(&mut self, voter: usize, Response { lists, switchovers, requests, was_request_split }: Response) {
+        self.was_request_split |= was_request_split;
         for (known, list) in self.lists.iter_mut().zip(lists) {
             known.add(voter, list);
         }
@@ -161,7 +161,12 @@ impl Response {
             switchovers.extend(part.switchovers);
             latest = part.requests.ok().or(latest);
         }
-        Self { lists, switchovers, requests: alone.or_else(|error| latest.ok_or(error)), is_split: true }
+        Self {
+            lists,
+            switchovers,
+            requests: alone.or_else(|error| latest.ok_or(error)),
+            was_request_split: true,
+        }
     }
 }
 
@@ -195,13 +200,13 @@ impl Request {
                 let requests = Ok(kinds.pop().unwrap_or_default());
                 let mut kinds = kinds.into_iter();
                 let lists = kinds.by_ref().take(announcements.len()).map(Ok).collect();
-                Response { lists, switchovers: kinds.flatten().collect(), requests, is_split: false }
+                Response { lists, switchovers: kinds.flatten().collect(), requests, was_request_split: false }
             }
             Err(error) => Response {
                 lists: vec![Err(error.clone()); announcements.len()],
                 switchovers: Vec::new(),
                 requests: Err(error),
-                is_split: false,
+                was_request_split: false,
             },
         }
     }
@@ -218,12 +223,12 @@ mod tests {
             lists: vec![Err(VoterError::new(kind))],
             switchovers: Vec::new(),
             requests: Err(VoterError::new(kind)),
-            is_split: false,
+            was_request_split: false,
         }
     }
 
     #[test]
-    fn refused_roster_does_not_count_as_operator_request_read() {
+    fn denied_candidate_list_read_does_not_mark_operator_requests_as_read() {
         let mut read = NotesRead::default();
         read.add(
             0,

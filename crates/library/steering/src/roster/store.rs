@@ -18,8 +18,8 @@ use crate::operator_requests::store::switchover_key;
 pub struct RosterStore {
     pub(crate) notes: NoteStore,
     /// The [`set_id`] of the election names.
-    set: String,
-    /// The only election, under which the candidates are listed. `None`: they are listed under `set`.
+    election_set_id: String,
+    /// The only election, under which the candidates are listed. `None`: they are listed under `election_set_id`.
     election: Option<String>,
 }
 
@@ -34,7 +34,7 @@ impl RosterStore {
     #[must_use]
     pub fn for_names(notes: &NoteStore, names: &BTreeSet<String>) -> Self {
         let election = if names.len() == 1 { names.first().cloned() } else { None };
-        Self { notes: notes.clone(), set: set_id(names), election }
+        Self { notes: notes.clone(), election_set_id: set_id(names), election }
     }
 
     /// The candidates of the set that `leader` is a member of. Without such a set, equals [`Self::new`].
@@ -45,7 +45,11 @@ impl RosterStore {
         if sets.is_empty() {
             return single;
         }
-        let of_sets = sets.into_iter().map(|set| Self { notes: notes.clone(), set, election: None });
+        let of_sets = sets.into_iter().map(|election_set_id| Self {
+            notes: notes.clone(),
+            election_set_id,
+            election: None,
+        });
         let holding = [single.clone()].into_iter().chain(of_sets).map(async |store| {
             let listed = store.candidates().await.into_iter().find(|one| one.id == id)?;
             Some((listed.heartbeat, store))
@@ -67,7 +71,7 @@ impl RosterStore {
 
     /// The name of this list of candidates in Pub/Sub notifications: the election, or the ID of the set.
     pub(crate) fn topic(&self) -> &str {
-        self.election.as_ref().unwrap_or(&self.set)
+        self.election.as_ref().unwrap_or(&self.election_set_id)
     }
 
     /// Sends a single [announcement](Self::announcement), which also reads the operator requests.
@@ -92,7 +96,7 @@ impl RosterStore {
     /// Adds this set to the list of sets, through which commands find the candidates of its elections.
     pub(crate) async fn register_set(&self, ttl: Duration) {
         if self.election.is_none() {
-            let note = Note { name: self.set.clone(), text: "1".to_owned(), left: ttl };
+            let note = Note { name: self.election_set_id.clone(), text: "1".to_owned(), left: ttl };
             self.notes.exchange(set_list_key, &[note]).await;
         }
     }
@@ -100,7 +104,10 @@ impl RosterStore {
     /// Writes the weight of one member of this set, and reads the weights of all members.
     pub(crate) async fn members(&self, note: &Note) -> Responses {
         let at = async |scoped_voter: &ScopedVoter| {
-            scoped_voter.voter.members(&scoped_voter.scope, &self.set, Some(note), self.notes.timeout()).await
+            scoped_voter
+                .voter
+                .members(&scoped_voter.scope, &self.election_set_id, Some(note), self.notes.timeout())
+                .await
         };
         join_all(self.notes.active_voters().map(|(_, scoped_voter)| at(scoped_voter)))
             .await
@@ -110,7 +117,9 @@ impl RosterStore {
     }
 
     fn key(&self, scope: &Scope) -> NotesKey {
-        self.election.as_ref().map_or_else(|| set_key(scope, &self.set), |name| election_key(scope, name))
+        self.election
+            .as_ref()
+            .map_or_else(|| set_key(scope, &self.election_set_id), |name| election_key(scope, name))
     }
 }
 
@@ -118,8 +127,8 @@ pub(crate) fn election_key(scope: &Scope, election: &str) -> NotesKey {
     scope.notes_of(election, "candidates")
 }
 
-pub(crate) fn set_key(scope: &Scope, set: &str) -> NotesKey {
-    scope.notes(NotesScope::Prefix, &format!("candidates:{set}"))
+pub(crate) fn set_key(scope: &Scope, election_set_id: &str) -> NotesKey {
+    scope.notes(NotesScope::Prefix, &format!("candidates:{election_set_id}"))
 }
 
 pub(crate) fn set_list_key(scope: &Scope) -> NotesKey {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::notes::digest::Digest;
 
 /// How many elections a candidate's published status lists. The status has 1,000 bytes in all, and an entry takes about 40.
-const MAX_LISTED: usize = 6;
+const MAX_LISTED_ELECTIONS: usize = 6;
 
 /// An election that this candidate leads.
 #[derive(Clone, Copy, Debug)]
@@ -51,7 +51,7 @@ pub(crate) struct WorkNote {
 
 /// What a candidate's published status says about the work of one leadership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Listing {
+pub(crate) enum PublishedWorkState {
     /// The candidate's status does not name this leadership.
     Missing,
     /// The state of the work; `None` if the command has completed.
@@ -65,7 +65,7 @@ impl WorkNote {
         sorted.sort_by_key(|work| {
             (!work.is_switchover_target, work.is_ready() && !work.is_switchover_target, Reverse(work.term))
         });
-        let (listed, rest) = sorted.split_at(sorted.len().min(MAX_LISTED));
+        let (listed, rest) = sorted.split_at(sorted.len().min(MAX_LISTED_ELECTIONS));
         Self {
             leads: listed.iter().map(|work| (Digest::of(work.election), work.term, work.state)).collect(),
             more: (!rest.is_empty()).then(|| rest.iter().all(|work| work.is_ready())),
@@ -79,26 +79,27 @@ impl WorkNote {
         !self.leads.is_empty()
     }
 
-    pub(crate) fn listing(&self, election: &str, term: Term) -> Listing {
+    pub(crate) fn listing(&self, election: &str, term: Term) -> PublishedWorkState {
         let election = Digest::of(election);
         let entry = self.leads.iter().find(|(name, led, _)| *name == election && *led == term);
-        entry.map_or(Listing::Missing, |(.., state)| Listing::Listed(*state))
+        entry.map_or(PublishedWorkState::Missing, |(.., state)| PublishedWorkState::Listed(*state))
     }
 
     /// The work state in a term that the candidate is known to lead; `None` if completed or unknown.
     pub(crate) fn state(&self, election: &str, term: Term) -> Option<WorkState> {
         match (self.listing(election, term), self.more) {
-            (Listing::Listed(state), _) => state,
+            (PublishedWorkState::Listed(state), _) => state,
             // The candidate published this status before it was elected, so its work is still starting.
-            (Listing::Missing, None) => Some(WorkState::Starting),
-            (Listing::Missing, Some(are_ready)) => are_ready.then_some(WorkState::Ready),
+            (PublishedWorkState::Missing, None) => Some(WorkState::Starting),
+            (PublishedWorkState::Missing, Some(are_ready)) => are_ready.then_some(WorkState::Ready),
         }
     }
 
     /// Like [`Self::state`], but work that did not fit into the published status counts as starting until all
     /// of it is ready.
     pub(crate) fn awaited_state(&self, election: &str, term: Term) -> Option<WorkState> {
-        let is_unknown = self.listing(election, term) == Listing::Missing && self.more == Some(false);
+        let is_unknown =
+            self.listing(election, term) == PublishedWorkState::Missing && self.more == Some(false);
         if is_unknown { Some(WorkState::Starting) } else { self.state(election, term) }
     }
 }
@@ -121,21 +122,21 @@ mod tests {
     }
 
     #[test]
-    fn work_of_unlisted_newer_term_counts_as_starting() {
+    fn work_state_is_starting_for_term_newer_than_published_state() {
         let note = WorkNote::new(&[work("orders", 7, WorkState::Ready)]);
         assert_eq!(note.state("orders", 7), Some(WorkState::Ready));
         assert_eq!(note.state("orders", 9), Some(WorkState::Starting));
     }
 
     #[test]
-    fn work_note_prioritizes_switchover_target_and_unready_work() {
+    fn size_limited_work_report_lists_switchover_target_and_unready_work_first() {
         let names: Vec<_> = (0..1000).map(|number| format!("shard-{number}")).collect();
         let mut leads: Vec<_> =
             names.iter().zip(1..).map(|(name, term)| work(name, term, WorkState::Ready)).collect();
         leads[0].is_switchover_target = true;
         leads[1].state = Some(WorkState::Unready);
         let note = WorkNote::new(&leads);
-        assert_eq!(note.listing("shard-0", 1), Listing::Listed(Some(WorkState::Ready)));
+        assert_eq!(note.listing("shard-0", 1), PublishedWorkState::Listed(Some(WorkState::Ready)));
         assert_eq!(note.state("shard-1", 2), Some(WorkState::Unready));
         assert_eq!(note.state("shard-2", 3), Some(WorkState::Ready));
         for work in &mut leads {

@@ -29,7 +29,7 @@ pub(super) struct Candidacies {
     /// When each candidacy reads next. Omits candidacies whose read is under way.
     reads: DueQueue,
     checks: DueQueue,
-    /// How many candidacies are recorded in [`Bucket::Singles`].
+    /// How many candidacies are recorded in [`Bucket::SingleElections`].
     single_election_count: usize,
     ticks: u64,
 }
@@ -38,11 +38,11 @@ struct Entry {
     steering: Box<Steering>,
     read: ReadState,
     /// When the candidacy's elections were last checked.
-    checked: Duration,
+    last_checked_at: Duration,
     needs_decision: bool,
-    /// Whether the candidacy's history is in [`Bucket::Singles`]. Single elections beyond that bucket's limit
+    /// Whether the candidacy's history is in [`Bucket::SingleElections`]. Single elections beyond that bucket's limit
     /// use the buckets of sets.
-    is_in_singles: bool,
+    is_in_single_elections_bucket: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -73,16 +73,26 @@ impl Candidacies {
 
     pub(super) fn add(&mut self, id: CandidacyId, steering: Box<Steering>) {
         let now = uptime(clock::now().at);
-        let is_in_singles = !steering.is_election_set() && self.single_election_count < MAX_NOTES;
-        self.single_election_count += usize::from(is_in_singles);
+        let is_in_single_elections_bucket =
+            !steering.is_election_set() && self.single_election_count < MAX_NOTES;
+        self.single_election_count += usize::from(is_in_single_elections_bucket);
         let read = ReadState::Idle(now);
-        self.entries.insert(id, Entry { steering, read, checked: now, needs_decision: false, is_in_singles });
+        self.entries.insert(
+            id,
+            Entry {
+                steering,
+                read,
+                last_checked_at: now,
+                needs_decision: false,
+                is_in_single_elections_bucket,
+            },
+        );
         self.reads.add(id, now);
     }
 
     pub(super) fn remove(&mut self, id: CandidacyId) -> Option<Steering> {
         let entry = self.entries.remove(&id)?;
-        self.single_election_count -= usize::from(entry.is_in_singles);
+        self.single_election_count -= usize::from(entry.is_in_single_elections_bucket);
         self.reads.remove(id);
         self.checks.remove(id);
         Some(*entry.steering)
@@ -110,7 +120,7 @@ impl Candidacies {
         let follow_up = entry.steering.apply(change, &self.requests);
         entry.needs_decision |= follow_up == FollowUp::Decision;
         let now = uptime(clock::now().at);
-        let earliest = entry.checked + pacing::check_gap(entry.steering.elections());
+        let earliest = entry.last_checked_at + pacing::check_gap(entry.steering.elections());
         match follow_up {
             FollowUp::Check => self.checks.add(id, earliest.max(now)),
             FollowUp::Decision => self.checks.add(id, earliest.max(now + DEBOUNCE)),
@@ -181,8 +191,8 @@ impl Candidacies {
             self.reads.add(id, next);
         }
         entry.read = ReadState::Idle(uptime(now));
-        entry.checked = uptime(now);
-        if entry.is_in_singles && entry.steering.has_legacy_peer() {
+        entry.last_checked_at = uptime(now);
+        if entry.is_in_single_elections_bucket && entry.steering.has_legacy_peer() {
             self.recorder.record(RecorderEvent::LegacyPeer);
         }
         if let Some(roster) = entry.steering.pods(now) {
@@ -218,7 +228,7 @@ impl Candidacies {
         let period = pacing::ticks_per_idle_check(self.len());
         let is_due = |id: CandidacyId, entry: &Entry| {
             id % period == self.ticks % period
-                || entry.steering.may_change()
+                || entry.steering.decision_may_change()
                 || entry.steering.is_election_set()
         };
         let due: Vec<_> =
@@ -230,9 +240,9 @@ impl Candidacies {
 
     fn check(&mut self, id: CandidacyId, now: Moment) {
         let Some(entry) = self.entries.get_mut(&id) else { return };
-        entry.checked = uptime(now);
+        entry.last_checked_at = uptime(now);
         let has_update = entry.steering.refresh(&self.requests, now);
-        if std::mem::take(&mut entry.needs_decision) || entry.steering.may_change() {
+        if std::mem::take(&mut entry.needs_decision) || entry.steering.decision_may_change() {
             self.with(id, |steering, requests, log| steering.decide(requests, now, log));
         }
         if has_update { self.read_at(id, uptime(now)) } else { self.plan_read(id, now) }
@@ -242,8 +252,8 @@ impl Candidacies {
 impl Entry {
     fn to_record(&self, change: &Change) -> Option<RecorderEvent> {
         let bucket = |handle: &SteeringHandle| {
-            if self.is_in_singles {
-                Bucket::Singles
+            if self.is_in_single_elections_bucket {
+                Bucket::SingleElections
             } else {
                 Bucket::for_set(&handle.candidate_info().election)
             }

@@ -27,7 +27,7 @@ use crate::switchover::queue::SwitchoverQueue;
 pub(crate) struct Schedulers(Mutex<Vec<Weak<SchedulerHandle>>>);
 
 /// A candidacy's channel to its scheduler. Dropping the port ends the candidacy.
-pub(crate) struct SteeringPort {
+pub(crate) struct CandidacyHandle {
     scheduler: Arc<SchedulerHandle>,
     id: CandidacyId,
     pub(crate) switchovers: SwitchoverQueue,
@@ -36,7 +36,7 @@ pub(crate) struct SteeringPort {
 }
 
 /// Sends an election's events to the scheduler. Keeps neither the candidacy nor the scheduler alive.
-pub(crate) struct EventPort {
+pub(crate) struct ElectionEventSender {
     commands: mpsc::UnboundedSender<Command>,
     id: CandidacyId,
 }
@@ -61,7 +61,7 @@ impl Schedulers {
         voter_timeout: Duration,
         settings: SteeringSettings,
         names: &BTreeSet<String>,
-    ) -> SteeringPort {
+    ) -> CandidacyHandle {
         let scheduler = self.find_or_start(voters, voter_timeout, &settings.admission);
         let id = scheduler.next_id.fetch_add(1, Ordering::Relaxed);
         let store = RosterStore::for_names(&scheduler.note_store.clone().with_timeout(voter_timeout), names);
@@ -70,7 +70,7 @@ impl Schedulers {
         let guard = ended.clone().drop_guard();
         let steering = Steering::new(settings, names.len(), store, switchovers.clone(), guard);
         scheduler.send(Command::Start(id, Box::new(steering)));
-        SteeringPort { scheduler, id, switchovers, ended }
+        CandidacyHandle { scheduler, id, switchovers, ended }
     }
 
     fn find_or_start(
@@ -102,7 +102,7 @@ impl Schedulers {
     }
 }
 
-impl SteeringPort {
+impl CandidacyHandle {
     pub(crate) fn change(&self, change: Change) {
         self.scheduler.send(Command::Change(self.id, change));
     }
@@ -111,18 +111,18 @@ impl SteeringPort {
         Arc::clone(&self.scheduler.pause_check)
     }
 
-    pub(crate) fn events(&self) -> EventPort {
-        EventPort { commands: self.scheduler.commands.clone(), id: self.id }
+    pub(crate) fn events(&self) -> ElectionEventSender {
+        ElectionEventSender { commands: self.scheduler.commands.clone(), id: self.id }
     }
 }
 
-impl Drop for SteeringPort {
+impl Drop for CandidacyHandle {
     fn drop(&mut self) {
         self.scheduler.send(Command::End(self.id));
     }
 }
 
-impl EventSink for EventPort {
+impl EventSink for ElectionEventSender {
     fn report(&self, election: SteeringHandle, event: ElectionEvent) {
         // An error means that the scheduler has ended.
         let _ = self.commands.send(Command::Change(self.id, Change::Event(election, Box::new(event))));

@@ -8,7 +8,7 @@ use quorate_runtime::{Leader, WorkState};
 use crate::revision::RevisionStanding;
 use crate::roster::CandidateStatus;
 use crate::roster::store::RosterStore;
-use crate::roster::work::Listing;
+use crate::roster::work::PublishedWorkState;
 
 /// The time between two reads of the leader's status, which it writes at most twice a second.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -38,7 +38,7 @@ impl WorkOutcome {
 
     /// Adds what is wrong with the work, if anything, to a message about its leader.
     #[must_use]
-    pub fn qualify(self, message: &str) -> String {
+    pub fn append_work_problem(self, message: &str) -> String {
         match self {
             Self::Ready => message.to_owned(),
             Self::NotYet(WorkState::Ready) => format!("{message}; but its revision is not proven yet"),
@@ -109,7 +109,8 @@ impl AwaitedWork<'_> {
         let candidates = self.roster_store.candidates().await;
         let leader = candidates.iter().find(|one| one.id == self.candidate)?;
         let Some(work) = &leader.work else { return Some(WorkOutcome::Ready) };
-        let is_covered = !self.is_new || work.listing(self.election, self.term) != Listing::Missing;
+        let is_covered =
+            !self.is_new || work.listing(self.election, self.term) != PublishedWorkState::Missing;
         is_covered.then(|| WorkOutcome::of(leader, work.awaited_state(self.election, self.term)))
     }
 }

@@ -55,12 +55,12 @@ impl LeaderFixture {
             roster: &Roster::default(),
             is_roster_current: true,
             awaits_roster: false,
-            knows_pauses: true,
+            assumes_all_pauses_known: true,
             min_defer: Duration::ZERO,
             has_unlisted_members: false,
             max_propagation: Duration::ZERO,
-            yields_to_proven: false,
-            keeps_trial: false,
+            yields_to_proven_revision: false,
+            keeps_trial_leadership: false,
         };
         self.entries.decide(&inputs, &mut ChangeLog::default());
         self.handed_over().count()
@@ -68,7 +68,7 @@ impl LeaderFixture {
 }
 
 #[test]
-fn each_observed_successor_allows_one_more_handover() {
+fn handover_counts_towards_concurrency_limit_until_successor_is_observed() {
     let mut leader = LeaderFixture::new();
     assert_eq!(leader.decide(Duration::ZERO), MAX_CONCURRENT_HANDOVERS);
     let now = leader.elected;

@@ -41,9 +41,9 @@ async fn history_loads_despite_constant_flushes_and_silent_voter() {
     let servers = Servers::new(3);
     // Longer than this test waits.
     let note_store = note_store(&node(&servers.urls()), TTL);
-    write_tenure(&note_store, Bucket::Singles).await;
+    write_tenure(&note_store, Bucket::SingleElections).await;
     servers.stop(2..3);
-    let (handle, recorder) = standby(note_store, Bucket::Singles);
+    let (handle, recorder) = standby(note_store, Bucket::SingleElections);
     eventually("it shows the leadership", || {
         // As at the end of another campaign.
         drop(recorder.flush());
@@ -63,9 +63,9 @@ async fn standby_reads_history_from_other_buckets() {
     };
     let of_sets = Bucket::for_set("orders");
     tokio::join!(
-        shows(of_sets, Bucket::Singles),
-        shows(Bucket::Singles, of_sets),
-        shows(Bucket::Legacy, Bucket::Singles),
+        shows(of_sets, Bucket::SingleElections),
+        shows(Bucket::SingleElections, of_sets),
+        shows(Bucket::Legacy, Bucket::SingleElections),
         shows(Bucket::Legacy, of_sets)
     );
 }

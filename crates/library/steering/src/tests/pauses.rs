@@ -143,12 +143,12 @@ impl LeaderFixture {
             roster: &roster,
             is_roster_current: self.is_roster_current,
             awaits_roster: false,
-            knows_pauses: true,
+            assumes_all_pauses_known: true,
             min_defer: Duration::ZERO,
             has_unlisted_members: self.has_unlisted_members,
             max_propagation: MIN_PROPAGATION * Self::MAX_PROPAGATION,
-            yields_to_proven: false,
-            keeps_trial: false,
+            yields_to_proven_revision: false,
+            keeps_trial_leadership: false,
         };
         self.entries.decide(&inputs, &mut ChangeLog::default());
         self.handle.is_handed_over(TERM)
@@ -192,7 +192,7 @@ fn resume_fails_if_newer_pause_exists() {
 }
 
 #[test]
-fn pause_awaits_silent_candidate_only_if_possibly_legacy() {
+fn pause_waits_for_unresponsive_candidate_only_if_version_may_be_old() {
     let recent = || LeaderFixture { notes_version: 1, ..LeaderFixture::new() };
     for (case, mut leader, waits) in [
         ("recent version", recent(), false),

@@ -87,7 +87,7 @@ impl RecordingVoter {
 }
 
 #[tokio::test]
-async fn batch_retry_does_not_republish_stopped_candidate() {
+async fn retried_status_batch_omits_candidate_that_stopped_meanwhile() {
     let voter = RecordingVoter::new(true);
     let (commands, queue) = mpsc::unbounded_channel();
     commands.send(voter.start(1)).unwrap();
@@ -108,7 +108,7 @@ async fn batch_retry_does_not_republish_stopped_candidate() {
 }
 
 #[tokio::test]
-async fn request_does_not_queue_behind_all_tombstones() {
+async fn voter_request_does_not_wait_for_whole_backlog_of_candidate_removals() {
     let voter = RecordingVoter::new(false);
     assert_eq!(voter.tombstones_before_a_request().await, 0);
     let (commands, queue) = mpsc::unbounded_channel();

@@ -164,7 +164,7 @@ impl ChangeClient {
         self.change.obstacles()
     }
 
-    pub(super) fn blocked_by(&self, reason: ChangeObstacle) -> VoterSet {
+    pub(super) fn voters_blocked_by(&self, reason: ChangeObstacle) -> VoterSet {
         self.obstacles().filter(|(_, obstacle)| *obstacle == reason).map(|(voter, _)| voter).collect()
     }
 

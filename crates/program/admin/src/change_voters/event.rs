@@ -60,7 +60,7 @@ pub enum ChangeEvent<'a> {
         holders: usize,
     },
     /// From now on, a leader needs a majority of the former voters and a majority of the new voters.
-    BothListsDecide,
+    JointQuorumStarted,
     /// The change waits this long for the leases granted by the former voters to expire.
     WaitingForLeases(Duration),
 }
@@ -89,16 +89,16 @@ pub struct AssumedTtl {
     /// About how long the change takes.
     pub wait: Duration,
     /// The longest TTL that is configured, or that a client has actually used.
-    pub longest_seen: Duration,
+    pub longest_seen_ttl: Duration,
 }
 
 impl AssumedTtl {
     /// Returns `None` unless an assumed TTL prolongs the change.
     pub(super) fn of(client: &ChangeClient) -> Option<Self> {
         let assuming = client.voters_assuming_max_ttl();
-        let longest_seen = client.longest_used_ttl().map_or(client.ttl, |(ttl, ..)| ttl.max(client.ttl));
+        let longest_seen_ttl = client.longest_used_ttl().map_or(client.ttl, |(ttl, ..)| ttl.max(client.ttl));
         if assuming.is_empty()
-            || longest_seen >= MAX_TTL
+            || longest_seen_ttl >= MAX_TTL
             || client.max_ttl.is_some()
             || client.stage() == ListStage::Present
         {
@@ -111,7 +111,7 @@ impl AssumedTtl {
             _ => None,
         });
         let wait = young.max().unwrap_or(observer_wait(MAX_TTL));
-        Some(Self { voters: client.names(assuming), wait, longest_seen })
+        Some(Self { voters: client.names(assuming), wait, longest_seen_ttl })
     }
 }
 
@@ -131,7 +131,7 @@ pub struct ChangeSummary {
     /// The voters that are in both lists. Candidates that still have the old configuration must not reach them any more.
     pub staying: Vec<String>,
     /// Whether the `staying` voters are a majority of the former list by themselves.
-    pub are_staying_a_quorum: bool,
+    pub staying_voters_form_quorum: bool,
 }
 
 impl ChangeSummary {
@@ -144,7 +144,7 @@ impl ChangeSummary {
             gone: client.names(client.gone),
             retired: client.names(list.former().without(list.present())),
             staying: client.names(staying),
-            are_staying_a_quorum: list.is_quorum(staying),
+            staying_voters_form_quorum: list.is_quorum(staying),
         }
     }
 }

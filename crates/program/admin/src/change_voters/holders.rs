@@ -36,9 +36,9 @@ pub(super) struct HolderTracker {
     /// Holders without both voter lists, each with an election or lock that it held and the time when it was last seen.
     outdated_holders: BTreeMap<String, (String, Moment)>,
     /// Holders whose lease is not yet at a majority of the new voters, and the time from which each holder blocks the change.
-    without_new_majority: HashMap<Ballot, Moment>,
+    holders_without_new_majority: HashMap<Ballot, Moment>,
     /// How many consecutive polls have found no obstacle at the voters.
-    ready_polls: usize,
+    consecutive_ready_polls: usize,
     count: usize,
 }
 
@@ -55,8 +55,8 @@ impl HolderTracker {
         Self {
             configured_elections,
             outdated_holders: BTreeMap::new(),
-            without_new_majority: HashMap::new(),
-            ready_polls: 0,
+            holders_without_new_majority: HashMap::new(),
+            consecutive_ready_polls: 0,
             count: 0,
         }
     }
@@ -67,11 +67,13 @@ impl HolderTracker {
         let (holders, unread) = self.read(client).await;
         let now = clock::now().at;
         let list = client.list();
-        let blocks_from = if self.ready_polls == 0 { now } else { now.plus(NEW_HOLDER_GRACE_PERIOD) };
-        self.ready_polls = if client.obstacles().next().is_none() { self.ready_polls + 1 } else { 0 };
+        let blocks_from =
+            if self.consecutive_ready_polls == 0 { now } else { now.plus(NEW_HOLDER_GRACE_PERIOD) };
+        self.consecutive_ready_polls =
+            if client.obstacles().next().is_none() { self.consecutive_ready_polls + 1 } else { 0 };
         self.count = holders.len();
-        let before = std::mem::take(&mut self.without_new_majority);
-        let mut without_new_majority = BTreeMap::new();
+        let before = std::mem::take(&mut self.holders_without_new_majority);
+        let mut holders_without_new_majority = BTreeMap::new();
         for (ballot, Holder { name, who, voters }) in holders {
             let holder =
                 holder_name(who.identity.as_deref(), [who.cluster.as_deref(), who.address.as_deref()]);
@@ -79,29 +81,29 @@ impl HolderTracker {
                 self.outdated_holders.insert(holder, (name, now));
             } else if !list.at(list.version().next()).is_quorum(voters) {
                 let from = before.get(&ballot).copied().unwrap_or(blocks_from);
-                self.without_new_majority.insert(ballot, from);
+                self.holders_without_new_majority.insert(ballot, from);
                 // While the voters are not ready, report the voters as the cause, not the holder.
-                if from.is_at_or_before(now) && self.ready_polls > 0 {
-                    without_new_majority.insert(holder, name);
+                if from.is_at_or_before(now) && self.consecutive_ready_polls > 0 {
+                    holders_without_new_majority.insert(holder, name);
                 }
             }
         }
         self.outdated_holders.retain(|_, (_, seen)| now.observer_elapsed(*seen) < OUTDATED_HOLDER_RETENTION);
         let outdated_holders =
             self.outdated_holders.iter().map(|(holder, (name, _))| text::outdated_holder_wait(holder, name));
-        let without_new_majority = without_new_majority
+        let holders_without_new_majority = holders_without_new_majority
             .iter()
             .map(|(holder, name)| text::missing_majority_wait(client, holder, name));
-        let unread = unread.without(client.blocked_by(ChangeObstacle::Silent)).iter();
+        let unread = unread.without(client.voters_blocked_by(ChangeObstacle::Silent)).iter();
         outdated_holders
-            .chain(without_new_majority)
+            .chain(holders_without_new_majority)
             .chain(unread.map(|voter| text::incomplete_poll_wait(client, voter)))
             .collect()
     }
 
     /// Whether the last two polls have found the voters ready.
-    pub(super) fn were_voters_ready_twice(&self) -> bool {
-        self.ready_polls >= 2
+    pub(super) fn were_voters_ready_in_two_polls(&self) -> bool {
+        self.consecutive_ready_polls >= 2
     }
 
     /// How many elections and locks were held at the last poll.

@@ -62,7 +62,7 @@ impl<'a> Progress<'a> {
         if !waits.is_empty() && !is_aging && self.elapsed >= self.timeout {
             let lines = listed.iter().map(Wait::to_string);
             let lines = lines.chain((!more.is_empty()).then(|| format!("and {} more", more.len())));
-            let silent = client.blocked_by(ChangeObstacle::Silent).with(client.gone);
+            let silent = client.voters_blocked_by(ChangeObstacle::Silent).with(client.gone);
             let message = text::timeout_message(client, self.timeout, &lines.collect::<Vec<_>>());
             return Err(ChangeError::TimedOut {
                 message,

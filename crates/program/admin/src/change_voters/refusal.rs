@@ -93,7 +93,7 @@ pub(super) fn check_stored_data(client: &ChangeClient) -> Result<(), ChangeError
         .or_else(|| second_installation_problem(client))
         .or_else(|| empty_former_voters_problem(client))
         .or_else(|| short_max_ttl_problem(client));
-    why.map_or(Ok(()), |why| Err(refused(client, &why)))
+    why.map_or(Ok(()), |why| Err(refusal_error(client, &why)))
 }
 
 /// Refuses the change if the last round found an obstacle that waiting cannot remove.
@@ -105,10 +105,10 @@ pub(super) fn check_obstacles(client: &ChangeClient) -> Result<(), ChangeError> 
         }
         ChangeObstacle::Silent | ChangeObstacle::NoFloor | ChangeObstacle::DataTooRecent(_) => None,
     });
-    why.map_or(Ok(()), |why| Err(refused(client, &why)))
+    why.map_or(Ok(()), |why| Err(refusal_error(client, &why)))
 }
 
-fn refused(client: &ChangeClient, why: &str) -> ChangeError {
+fn refusal_error(client: &ChangeClient, why: &str) -> ChangeError {
     ChangeError::Refused(format!("{}: {why}", text::progress_summary(client)))
 }
 

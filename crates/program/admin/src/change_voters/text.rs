@@ -17,8 +17,8 @@ pub(super) fn format_voters(lists: &VoterLists, voters: VoterSet) -> String {
 }
 
 /// The voters that do not respond, although the current step of the change needs them.
-pub(super) fn silent_voters(client: &ChangeClient) -> Vec<Wait> {
-    let silent = client.blocked_by(ChangeObstacle::Silent);
+pub(super) fn silent_voter_waits(client: &ChangeClient) -> Vec<Wait> {
+    let silent = client.voters_blocked_by(ChangeObstacle::Silent);
     let list = client.list();
     let error = |voter: VoterIndex| -> Option<&VoterError> {
         let latest_responses = &client.latest_responses[voter];
@@ -44,8 +44,8 @@ pub(super) fn silent_voters(client: &ChangeClient) -> Vec<Wait> {
 }
 
 /// All voters that the current step of the change waits for.
-pub(super) fn obstacles(client: &ChangeClient) -> Vec<Wait> {
-    let mut waits = silent_voters(client);
+pub(super) fn obstacle_waits(client: &ChangeClient) -> Vec<Wait> {
+    let mut waits = silent_voter_waits(client);
     let mut young = VoterSet::EMPTY;
     let mut missing = Duration::ZERO;
     for (voter, obstacle) in client.obstacles() {
@@ -54,7 +54,7 @@ pub(super) fn obstacles(client: &ChangeClient) -> Vec<Wait> {
             missing = missing.max(time);
         }
     }
-    let empty = client.blocked_by(ChangeObstacle::NoFloor);
+    let empty = client.voters_blocked_by(ChangeObstacle::NoFloor);
     if !empty.is_empty() {
         let what = format!("{} to join", format_voters(&client.lists, empty.with(young)));
         let why =

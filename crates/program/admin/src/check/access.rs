@@ -116,7 +116,7 @@ fn impact_if_disabled(command: &str) -> (Severity, &'static str) {
 }
 
 /// Whether [`check_permissions`] or [`report_voter_error`] reports why the voter does not vote.
-pub(super) fn explains_missing_vote(voter: &ExaminedVoter) -> bool {
+pub(super) fn has_finding_for_missing_vote(voter: &ExaminedVoter) -> bool {
     let is_cause = |(command, error): &(String, VoterError)| {
         error.kind == VoterErrorKind::Unsuitable
             || (error.is_disabled_command() && impact_if_disabled(command).0 == Severity::Failure)

@@ -13,7 +13,7 @@ use super::finding::{Findings, Topic};
 use crate::status::change::format_voter_change;
 use crate::status::report::Report;
 use crate::status::voter::VoterCondition;
-use crate::wording::{LOCK_OUT_REMEDY, abbreviate_names};
+use crate::wording::{REVOKE_ACCESS_REMEDY, abbreviate_names};
 
 /// The candidates of the configured elections that have responded recently.
 pub(crate) async fn candidates(config: &Config, notes: NoteStore) -> Vec<CandidateStatus> {
@@ -42,7 +42,7 @@ pub(super) fn check_retired(voter: &ExaminedVoter, findings: &mut Findings<'_>) 
             "is retired, but still runs and stores the former list",
             "it has no record of the change, so candidates with only the former list can use it. With a majority of that \
              list they can elect a second leader",
-            &format!("{LOCK_OUT_REMEDY}; give all candidates the new list"),
+            &format!("{REVOKE_ACCESS_REMEDY}; give all candidates the new list"),
         );
     } else if is_reachable(voter) {
         findings.warning(
@@ -50,13 +50,13 @@ pub(super) fn check_retired(voter: &ExaminedVoter, findings: &mut Findings<'_>) 
             "is retired, but still runs",
             "once a majority of the former voters have lost their data, a candidate with only the former list can become \
              a second leader",
-            LOCK_OUT_REMEDY,
+            REVOKE_ACCESS_REMEDY,
         );
     }
 }
 
 /// Findings about the change as a whole.
-pub(super) fn check_all(
+pub(super) fn check_voter_change(
     voters: &[ExaminedVoter],
     candidates: &[CandidateStatus],
     report: &Report,

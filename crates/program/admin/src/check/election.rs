@@ -59,7 +59,7 @@ pub(super) fn check(
             "`quorate change-voters` waits until it may vote",
             "run a candidate with both lists, and wait for up to one TTL",
         ),
-        VoterCondition::Silent if access::explains_missing_vote(voter) => {}
+        VoterCondition::Silent if access::has_finding_for_missing_vote(voter) => {}
         VoterCondition::Silent => {
             let unknown = || ("does not respond to requests about the election".to_owned(), None);
             let (what, remedy) = voter.poll.advice.clone().unwrap_or_else(unknown);
@@ -181,7 +181,7 @@ fn check_other_voter_lists(voter: &ExaminedVoter, electorate: &str, findings: &m
 }
 
 /// Findings about all voters together.
-pub(super) fn check_all(
+pub(super) fn check_across_voters(
     voters: &[ExaminedVoter],
     report: &Report,
     ttl: Duration,

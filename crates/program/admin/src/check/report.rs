@@ -146,8 +146,8 @@ impl CheckReport {
         }
         // Leave out the retired voters, which are at the end of the list.
         let asked = voters.get(..report.list.active_voters().len()).unwrap_or(voters);
-        election::check_all(asked, &report, config.timing.core.ttl, &mut findings);
-        change::check_all(voters, candidates, &report, &mut Findings::new(None, &mut findings));
+        election::check_across_voters(asked, &report, config.timing.core.ttl, &mut findings);
+        change::check_voter_change(voters, candidates, &report, &mut Findings::new(None, &mut findings));
         // The worst first. The sort is stable, so equally bad findings keep their order.
         findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
         let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();
@@ -229,7 +229,7 @@ fn recorded_holders(voters: &[ExaminedVoter]) -> Vec<RecordedHolder> {
         };
         let HolderInfo { identity, cluster, address, .. } = HolderInfo::parse(&details.who);
         let mut holder = RecordedHolder { identity, cluster, address, voters: Vec::new() };
-        if let Some(known) = seen.iter_mut().find(|known| known.is_same(&holder)) {
+        if let Some(known) = seen.iter_mut().find(|known| known.is_same_holder(&holder)) {
             known.voters.push(voter.name.clone());
         } else {
             holder.voters.push(voter.name.clone());
@@ -240,7 +240,7 @@ fn recorded_holders(voters: &[ExaminedVoter]) -> Vec<RecordedHolder> {
 }
 
 impl RecordedHolder {
-    fn is_same(&self, other: &Self) -> bool {
+    fn is_same_holder(&self, other: &Self) -> bool {
         (&self.identity, &self.cluster, &self.address) == (&other.identity, &other.cluster, &other.address)
     }
 }

@@ -1,6 +1,6 @@
 //! Findings that depend on `trustServers`.
 
-use quorate_proto::{TRUST_REMEDY, TrustServers, trust_of_format};
+use quorate_proto::{TRUST_REMEDY, TrustServers, trust_mode_of_stored_format};
 
 use super::examine::ExaminedVoter;
 use super::finding::{Findings, Topic};
@@ -20,7 +20,9 @@ pub(super) fn check(voter: &ExaminedVoter, state: VoterCondition, findings: &mut
     }
     let format = poll.details.as_ref().and_then(|details| details.foreign_format.as_deref());
     match (state, &poll.advice) {
-        (VoterCondition::Mismatch, Some((what, _))) if format.and_then(trust_of_format).is_some() => {
+        (VoterCondition::Mismatch, Some((what, _)))
+            if format.and_then(trust_mode_of_stored_format).is_some() =>
+        {
             let why = "it does not vote for clients with another value of trustServers";
             findings.failure(Topic::Configuration, what, why, TRUST_REMEDY);
             true

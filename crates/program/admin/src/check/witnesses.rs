@@ -6,7 +6,7 @@ use quorate_proto::quorum_of;
 use quorate_redis::{Address, GroupSurvey, MemberInfo, VoterError};
 
 use super::finding::{Findings, Topic};
-use crate::status::groups::agrees;
+use crate::status::groups::agrees_on_primary;
 
 /// The smallest number of witnesses (Sentinels or cluster nodes) that tolerates one failure.
 const RECOMMENDED_WITNESSES: usize = 3;
@@ -105,7 +105,7 @@ fn check_each_witness(survey: &GroupSurvey, findings: &mut Findings<'_>) {
         let differs =
             |(_, other): (_, &MemberInfo)| other.witness_report.primary != response.witness_report.primary;
         let disagrees = match &survey.verdict {
-            Ok(_) => !agrees(survey, response),
+            Ok(_) => !agrees_on_primary(survey, response),
             Err(_) => successful_responses(survey).any(differs),
         };
         if disagrees {

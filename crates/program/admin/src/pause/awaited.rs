@@ -23,7 +23,7 @@ const MAX_LISTINGS: usize = 2;
 
 /// The elections that a pause waits for: the slots of one name, or all held elections of the key prefix.
 pub(super) struct PendingElections {
-    is_all: bool,
+    covers_all_elections: bool,
     elections: BTreeMap<String, ElectionState>,
     remaining_listings: usize,
     vacancy: VacancyTracker,
@@ -39,7 +39,7 @@ pub(super) struct ListingForbidden;
 enum ElectionState {
     Free,
     /// The election has a leader, given by name and term.
-    Led(String),
+    LedBy(String),
     /// At least one voter stores a lease holder for the election, but no leader is known.
     Held,
     /// Too few voters have responded or have complete data.
@@ -47,9 +47,9 @@ enum ElectionState {
 }
 
 impl PendingElections {
-    pub(super) fn new(is_all: bool, ttl: Duration) -> Self {
+    pub(super) fn new(covers_all_elections: bool, ttl: Duration) -> Self {
         Self {
-            is_all,
+            covers_all_elections,
             elections: BTreeMap::new(),
             remaining_listings: MAX_LISTINGS,
             vacancy: VacancyTracker::new(ttl),
@@ -70,7 +70,7 @@ impl PendingElections {
     /// The elections that are still led, with their leaders; `None` if the voters have shown none.
     pub(super) fn remaining_leaders(&self) -> Option<String> {
         let remaining_leaders = self.elections.iter().filter_map(|(election, seen)| match seen {
-            ElectionState::Led(leader) => Some(format!("{election} by {leader}")),
+            ElectionState::LedBy(leader) => Some(format!("{election} by {leader}")),
             ElectionState::Held => Some(election.clone()),
             ElectionState::Free | ElectionState::Unknown => None,
         });
@@ -84,7 +84,7 @@ impl PendingElections {
         let names = if self.elections.is_empty() {
             self.list(client).await?
         } else {
-            self.unreleased(client).await?
+            self.unreleased_elections(client).await?
         };
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
         let (first, rest) = names.split_at(names.len().min(POLL_BATCH_SIZE));
@@ -110,7 +110,7 @@ impl PendingElections {
 
     /// Lists the elections to wait for, stores them, and returns their names.
     async fn list(&mut self, client: &AdminClient) -> Result<Vec<String>, ListingForbidden> {
-        let names = if self.is_all {
+        let names = if self.covers_all_elections {
             list_held_elections(client, &mut self.vacancy).await?
         } else {
             Some(client.slots().collect())
@@ -125,7 +125,7 @@ impl PendingElections {
 
     /// Returns the elections that still need a poll. With many elections, one listing finds the released ones
     /// much faster than polls.
-    async fn unreleased(&mut self, client: &AdminClient) -> Result<Vec<String>, ListingForbidden> {
+    async fn unreleased_elections(&mut self, client: &AdminClient) -> Result<Vec<String>, ListingForbidden> {
         let mut names: Vec<String> = self.elections.keys().cloned().collect();
         if names.len() > POLL_BATCH_SIZE
             && let Some(held) = list_held_elections(client, &mut self.vacancy).await?
@@ -152,7 +152,7 @@ impl PendingElections {
 impl ElectionState {
     fn from_occupied_report(report: &Report) -> Self {
         match leader(report) {
-            Some(leader) => Self::Led(leader_with_term(&leader)),
+            Some(leader) => Self::LedBy(leader_with_term(&leader)),
             None if report.state == State::NoQuorum => Self::Unknown,
             None if report.voter.iter().any(|voter| voter.held_record.is_some()) => Self::Held,
             None => Self::Unknown,

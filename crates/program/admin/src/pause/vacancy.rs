@@ -13,7 +13,7 @@ use quorate_proto::{Moment, RecordVersion, VoterIndex, VoterSet, observer_wait, 
 use crate::status::report::Report;
 
 /// The interval from just before a poll was sent until its responses had arrived.
-pub(super) type PollTime = Range<Moment>;
+pub(super) type PollTimeRange = Range<Moment>;
 
 /// Tracks across polls how long ago each voter was first seen emptied, and how long each unreleased lease has gone unrenewed.
 pub(super) struct VacancyTracker {
@@ -21,15 +21,15 @@ pub(super) struct VacancyTracker {
     /// For each voter whose data is missing or too young, when it was first seen in that state.
     incomplete_data_since: BTreeMap<VoterIndex, Moment>,
     /// For each unreleased lease at each voter: the version of its record, and when that version was first seen.
-    held: BTreeMap<(String, VoterIndex), (RecordVersion, Moment)>,
+    held_records: BTreeMap<(String, VoterIndex), (RecordVersion, Moment)>,
 }
 
 impl VacancyTracker {
     pub(super) fn new(ttl: Duration) -> Self {
-        Self { ttl, incomplete_data_since: BTreeMap::new(), held: BTreeMap::new() }
+        Self { ttl, incomplete_data_since: BTreeMap::new(), held_records: BTreeMap::new() }
     }
 
-    pub(super) fn is_free(&mut self, report: &Report, polled: &PollTime) -> bool {
+    pub(super) fn is_free(&mut self, report: &Report, polled: &PollTimeRange) -> bool {
         let complete = self.voters_with_complete_data(report, polled);
         let is_free = |&voter: &VoterIndex| {
             let Some((version, ttl)) = report.voter[voter].held_record else {
@@ -38,7 +38,8 @@ impl VacancyTracker {
                 let knows_name = report.voter[voter].has_record || lost_ttl(report, voter) <= 2 * self.ttl;
                 return complete.contains(voter) || report.members.contains(voter) && knows_name;
             };
-            let watched = self.held.entry((report.election.clone(), voter)).or_insert((version, polled.end));
+            let watched =
+                self.held_records.entry((report.election.clone(), voter)).or_insert((version, polled.end));
             if watched.0 != version {
                 *watched = (version, polled.end);
             }
@@ -53,7 +54,7 @@ impl VacancyTracker {
     }
 
     /// The voters that cannot have lost a lease that is still valid, because their data is older than any such lease.
-    pub(super) fn voters_with_complete_data(&mut self, report: &Report, polled: &PollTime) -> VoterSet {
+    pub(super) fn voters_with_complete_data(&mut self, report: &Report, polled: &PollTimeRange) -> VoterSet {
         let own_wait = observer_wait(self.ttl);
         let needed_age = |voter: VoterIndex| {
             let memory = report.voter[voter].memory;

@@ -59,10 +59,10 @@ pub enum ResetRefusal {
     UnknownList { voter: String, stored: String },
     /// A voter named by `--gone` still responds.
     #[error("--gone {voter}: this voter still responds; leave the flag out")]
-    GoneResponds { voter: String },
+    GoneVoterResponds { voter: String },
     /// A voter named by `--gone` is in no voter list.
     #[error("--gone {voter}: no voter stores such a name")]
-    GoneUnknown { voter: String },
+    UnknownGoneVoter { voter: String },
     /// The stored data names a list of voters that could have an unseen leader: a quorum of them is neither
     /// readable nor `--gone`.
     #[error(
@@ -126,7 +126,7 @@ pub enum ResetRefusal {
 
 /// Why data of the key prefix is left after a reset.
 #[derive(Debug, thiserror::Error)]
-pub enum Leftover {
+pub enum IncompleteReset {
     /// The data of these voters has changed between the last check and the removal.
     #[error(
         "something changed at {} at the last moment, so its data was not removed: a candidate still runs; stop \

@@ -38,7 +38,11 @@ pub(super) fn check_configured_quorums(
     let list = lists.list();
     let readable = lists.set_of(read.iter().map(|(name, _)| *name));
     let counts = |list: VoterList| {
-        (readable.intersection(list.deciding()).len(), list.deciding().len(), list.quorum_size())
+        (
+            readable.intersection(list.voters_counted_for_quorum()).len(),
+            list.voters_counted_for_quorum().len(),
+            list.quorum_size(),
+        )
     };
     let present = list.at(ListVersion::first(false));
     if !present.is_quorum(readable) {

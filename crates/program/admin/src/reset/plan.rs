@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use quorate_proto::{MAX_TTL, Term, TrustServers, observer_wait, trust_of_format};
+use quorate_proto::{MAX_TTL, Term, TrustServers, observer_wait, trust_mode_of_stored_format};
 use quorate_redis::{Survey, VoterLists};
 use quorate_runtime::printable;
 
@@ -19,7 +19,7 @@ use crate::wording::to_strings;
 #[derive(Debug)]
 pub struct Plan {
     /// The voters that have data to remove.
-    pub removable: Vec<String>,
+    pub voters_to_reset: Vec<String>,
     /// Configured voters that cannot be read, and why.
     pub unread: Vec<VoterFailure>,
     /// How long all data must stay unchanged before the removal: long enough for a lease with the longest known TTL
@@ -80,10 +80,10 @@ pub(super) fn validate(
     let wait = observer_wait(longest_used.max(unseen).min(MAX_TTL));
     let is_ttl_assumed = max_ttl.is_none() && unseen > longest_used;
     let held = records().filter(|(_, record)| !record.is_released).map(|(election, _)| printable(election));
-    let removable: Vec<String> =
+    let voters_to_reset: Vec<String> =
         read.iter().filter(|(_, survey)| !survey.is_clean()).map(|(name, _)| (*name).to_owned()).collect();
     let held = held.collect();
-    Ok(Plan { removable, unread, wait, is_ttl_assumed, stored_lists, largest_term, held })
+    Ok(Plan { voters_to_reset, unread, wait, is_ttl_assumed, stored_lists, largest_term, held })
 }
 
 fn largest_term(survey: &Survey) -> Term {
@@ -109,7 +109,7 @@ fn refuse_other_formats(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
         for (owner, elections) in &survey.owners {
             let ours = expected_format(!elections.is_empty());
             // Accept data written under any `trustServers` mode, because a reset is the way to change that mode.
-            let is_of_a_mode = elections.is_empty() && trust_of_format(&owner.format).is_some();
+            let is_of_a_mode = elections.is_empty() && trust_mode_of_stored_format(&owner.format).is_some();
             if !owner.format.is_empty() && owner.format != ours && !is_of_a_mode {
                 return Err(ResetRefusal::UnknownFormat {
                     voter: (*name).to_owned(),
@@ -130,12 +130,12 @@ fn check_gone_voters(
 ) -> Result<(), ResetRefusal> {
     for name in gone {
         if read.iter().any(|(read, _)| read == name) {
-            return Err(ResetRefusal::GoneResponds { voter: name.clone() });
+            return Err(ResetRefusal::GoneVoterResponds { voter: name.clone() });
         }
         let is_known = stored_lists.keys().any(|list| list.contains(name))
             || surveys.iter().any(|surveyed| surveyed.name == *name);
         if !is_known {
-            return Err(ResetRefusal::GoneUnknown { voter: printable(name) });
+            return Err(ResetRefusal::UnknownGoneVoter { voter: printable(name) });
         }
     }
     Ok(())
@@ -153,7 +153,7 @@ fn refuse_terms_ahead_of_clocks(largest: Term, read: &[(&str, &Survey)]) -> Resu
     // With `trustServers: all`, terms start slightly ahead of the clocks, so allow for that. The clocks catch up
     // while the reset watches for running candidates.
     let mut owners = read.iter().flat_map(|(_, survey)| survey.owners.keys());
-    let is_ahead = owners.any(|owner| trust_of_format(&owner.format) == Some(TrustServers::All));
+    let is_ahead = owners.any(|owner| trust_mode_of_stored_format(&owner.format) == Some(TrustServers::All));
     if largest < median + if is_ahead { TRUST_ALL_TERM_OFFSET_MS } else { 0 } {
         return Ok(());
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_config::Config;
 use quorate_host::clock;
-use quorate_redis::{Listeners, Removal, Survey, Voter};
+use quorate_redis::{ReleaseSubscribers, Removal, Survey, Voter};
 
 use crate::format_1::LegacyRecords;
 use crate::voters::{Response, VoterClients};
@@ -62,7 +62,7 @@ impl ResetClient {
 
     /// Counts the subscribers to release notifications at each readable voter, for the elections that the voter
     /// stores and for the configured election.
-    pub(super) async fn listeners(&self, surveyed: &[SurveyResponse]) -> Vec<Response<Listeners>> {
+    pub(super) async fn listeners(&self, surveyed: &[SurveyResponse]) -> Vec<Response<ReleaseSubscribers>> {
         let requests = self.voters.send_request(async |voter, scope| {
             let named = response_of(surveyed, voter)?.records().map(|(election, _)| election);
             let elections = named.take(MAX_SUBSCRIBER_CHECKS).chain([scope.election()]);

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use quorate_config::ConfigError;
 use quorate_host::files::FileError;
-use quorate_http::agent_discovery::SOCKET_TABLE;
+use quorate_http::agent_discovery::UNIX_SOCKET_TABLE_PATH;
 
 const TOKEN_REMEDY: &str =
     "give the path of a file that holds the token of the candidate's http.resignTokenFile";
@@ -76,7 +76,7 @@ pub enum ResignError {
     SeveralCandidates { agents: Vec<String>, is_one_election: bool },
     /// The kernel's list of sockets cannot be read.
     #[error(
-        "cannot list the quorate processes on this host: {SOCKET_TABLE}: {0}; mount /proc, or give each --address"
+        "cannot list the quorate processes on this host: {UNIX_SOCKET_TABLE_PATH}: {0}; mount /proc, or give each --address"
     )]
     CandidateDiscovery(#[source] io::Error),
     /// The candidate does not accept the request.

@@ -41,19 +41,19 @@ impl CandidateFilter {
 /// If no candidate matches the target, or more than one does.
 pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<FoundCandidate, ResignError> {
     let ResignTarget { agent, criteria, named_elections, may_use_fallback_port } = target;
-    let expected = identify(agent, &criteria).await;
+    let expected = identify_candidate(agent, &criteria).await;
     let mut others = Vec::new();
     if may_use_fallback_port {
-        others = discover(PortChoice::Moved, &criteria).await;
+        others = discover(PortChoice::Fallback, &criteria).await;
         // Also try candidates on explicitly configured ports: a systemd unit may set a port that the configuration file lacks.
         if expected.is_err() && others.is_empty() && !criteria.elections.is_empty() {
             others = discover(PortChoice::Configured, &criteria).await;
         }
     }
     let found = match expected {
-        Ok(expected) => choose(iter::once(expected).chain(others).collect(), prefers_leader)?,
+        Ok(expected) => choose_candidate(iter::once(expected).chain(others).collect(), prefers_leader)?,
         Err(error) if others.is_empty() => return Err(error),
-        Err(_) => choose(others, prefers_leader)?,
+        Err(_) => choose_candidate(others, prefers_leader)?,
     };
     let known: BTreeSet<_> = found.status.names().collect();
     match named_elections.iter().find(|name| !known.contains(name.as_str())) {
@@ -66,15 +66,19 @@ pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<F
 
 /// Returns the candidates of this host that advertise their address and match `criteria`.
 async fn discover(choice: PortChoice, criteria: &CandidateFilter) -> Vec<FoundCandidate> {
-    let addresses = agent_discovery::agents(choice).unwrap_or_default();
+    let addresses = agent_discovery::discover_agents(choice).unwrap_or_default();
     // Send the token only to the configured address, because any process can advertise an address.
-    let requests =
-        addresses.iter().map(|address| identify(CandidateClient::new(address.to_string(), None), criteria));
+    let requests = addresses
+        .iter()
+        .map(|address| identify_candidate(CandidateClient::new(address.to_string(), None), criteria));
     join_all(requests).await.into_iter().flatten().collect()
 }
 
 /// Reads the status of a candidate, and fails unless the candidate matches `criteria`.
-async fn identify(agent: CandidateClient, criteria: &CandidateFilter) -> Result<FoundCandidate, ResignError> {
+async fn identify_candidate(
+    agent: CandidateClient,
+    criteria: &CandidateFilter,
+) -> Result<FoundCandidate, ResignError> {
     let status = agent.status().await?;
     if criteria.accepts(&status) {
         Ok(FoundCandidate { agent, status })
@@ -84,7 +88,10 @@ async fn identify(agent: CandidateClient, criteria: &CandidateFilter) -> Result<
 }
 
 /// Picks the candidate to ask: the only one found, or with `prefers_leader` the only leader, if all take part in the same election.
-fn choose(mut found: Vec<FoundCandidate>, prefers_leader: bool) -> Result<FoundCandidate, ResignError> {
+fn choose_candidate(
+    mut found: Vec<FoundCandidate>,
+    prefers_leader: bool,
+) -> Result<FoundCandidate, ResignError> {
     let is_one_election = found
         .iter()
         .all(|other| format_election_names(&other.status) == format_election_names(&found[0].status));

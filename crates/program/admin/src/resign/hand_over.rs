@@ -12,7 +12,9 @@ use super::ResignEvent;
 use super::agent::{CandidateClient, ResignOutcome, ResignResponse};
 use super::error::ResignError;
 use super::status::{CandidateStatus, SeenLeader};
-use super::waiting::{Terms, leaderless, wait_for_next_leaders, wait_until_stopped, with_progress_notice};
+use super::waiting::{
+    TermsByElection, leaderless_elections, wait_for_next_leaders, wait_until_stopped, with_progress_notice,
+};
 
 /// The handover of a single election.
 #[derive(Debug, Serialize)]
@@ -45,7 +47,7 @@ pub(super) async fn resign(
     let requested_at = clock::now().at;
     let ResignResponse { outcome, explanation, term } =
         with_progress_notice(agent.resign(campaign_delay, &[]), progress).await?;
-    let terms: Terms<'_> = term.or(status.term).map(|term| (name, term)).into_iter().collect();
+    let terms: TermsByElection<'_> = term.or(status.term).map(|term| (name, term)).into_iter().collect();
     match outcome {
         ResignOutcome::Refused => {
             return Err(ResignError::Refused { address: agent.address.clone(), explanation });
@@ -72,6 +74,6 @@ pub(super) async fn resign(
         stand_back_ms: whole_ms(campaign_delay),
         leader,
         took_ms,
-        leaderless: leaderless(agent, unled.into_iter().collect()).await,
+        leaderless: leaderless_elections(agent, unled.into_iter().collect()).await,
     })
 }

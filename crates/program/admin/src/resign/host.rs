@@ -122,8 +122,8 @@ async fn read_candidates(
     skipped: &[&str],
 ) -> Result<(Vec<FoundCandidate>, Vec<CandidateFailure>), ResignError> {
     let mut agents = BTreeMap::new();
-    for choice in [PortChoice::Configured, PortChoice::Moved] {
-        for address in agent_discovery::agents(choice).map_err(ResignError::CandidateDiscovery)? {
+    for choice in [PortChoice::Configured, PortChoice::Fallback] {
+        for address in agent_discovery::discover_agents(choice).map_err(ResignError::CandidateDiscovery)? {
             agents.insert(address.to_string(), CandidateClient::new(address.to_string(), None));
         }
     }

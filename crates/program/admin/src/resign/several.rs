@@ -14,7 +14,9 @@ use super::ResignEvent;
 use super::agent::{CandidateClient, ResignOutcome, ResignResponse};
 use super::error::ResignError;
 use super::status::{CandidateStatus, SeenLeader};
-use super::waiting::{Terms, leaderless, wait_for_next_leaders, wait_until_stopped, with_progress_notice};
+use super::waiting::{
+    TermsByElection, leaderless_elections, wait_for_next_leaders, wait_until_stopped, with_progress_notice,
+};
 
 /// How many election names go into one request. The request line fits this many URL-encoded names of maximum
 /// length.
@@ -53,7 +55,11 @@ pub(super) async fn resign(
     campaign_delay: Duration,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<SetResignReport, ResignError> {
-    let led = if campaign_delay.is_zero() { Terms::new() } else { led_elections(status, named_elections) };
+    let led = if campaign_delay.is_zero() {
+        TermsByElection::new()
+    } else {
+        led_elections(status, named_elections)
+    };
     let requested_at = clock::now().at;
     // A single request without names resigns from all elections.
     let requests = if named_elections.is_empty() {
@@ -86,12 +92,12 @@ pub(super) async fn resign(
     let is_done = elections.iter().all(|election| election.leader.is_some());
     let took_ms = is_done.then(|| whole_ms(clock::now().at.observer_elapsed(requested_at)));
     let unled = elections.iter().filter(|one| one.leader.is_none()).map(|one| one.election.as_str());
-    let leaderless = leaderless(agent, unled.collect()).await;
+    let leaderless = leaderless_elections(agent, unled.collect()).await;
     Ok(SetResignReport { agent: agent.address.clone(), elections, took_ms, leaderless })
 }
 
 /// The terms of the elections that the candidate leads, limited to `named_elections` unless that is empty.
-fn led_elections<'a>(status: &'a CandidateStatus, named_elections: &[String]) -> Terms<'a> {
+fn led_elections<'a>(status: &'a CandidateStatus, named_elections: &[String]) -> TermsByElection<'a> {
     let named_elections: BTreeSet<&str> = named_elections.iter().map(String::as_str).collect();
     let meant = status.elections().filter(|(name, _)| {
         named_elections.is_empty()

@@ -8,7 +8,7 @@ use quorate_config::{
     Environment, Flags, Http, LIST_SEPARATOR, LocalAgentConfig, election_names, keys, load_local_agent,
 };
 use quorate_host::files;
-use quorate_http::agent_discovery::reachable;
+use quorate_http::agent_discovery::connectable_address;
 
 use super::agent::CandidateClient;
 use super::error::TargetError;
@@ -128,7 +128,7 @@ fn bearer(file: &Path) -> Result<HeaderValue, TargetError> {
 
 /// Where the configured candidate of this host can be reached; `None` if the kernel chooses its port.
 fn local_candidate_address(http: &Http) -> Option<String> {
-    (http.listen.port() != 0).then(|| reachable(http.listen).to_string())
+    (http.listen.port() != 0).then(|| connectable_address(http.listen).to_string())
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@ const WORK_STOP_TIMEOUT: Duration = Duration::from_mins(70);
 const MAX_FAILED_POLLS: u32 = 3;
 
 /// The terms that the candidate hands over, by election.
-pub(super) type Terms<'a> = BTreeMap<&'a str, Term>;
+pub(super) type TermsByElection<'a> = BTreeMap<&'a str, Term>;
 
 /// Awaits the candidate's response, and sends [`ResignEvent::Waiting`] if the response is slow.
 pub(super) async fn with_progress_notice<T>(
@@ -52,7 +52,7 @@ pub(super) async fn with_progress_notice<T>(
 /// If the work does not stop within [`WORK_STOP_TIMEOUT`], or the candidate runs but does not respond.
 pub(super) async fn wait_until_stopped(
     agent: &CandidateClient,
-    terms: &Terms<'_>,
+    terms: &TermsByElection<'_>,
 ) -> Result<(), ResignError> {
     let is_led = |(name, status): (&str, &CandidateStatus)| {
         status.term.is_some() && status.term.as_ref() == terms.get(name)
@@ -75,7 +75,7 @@ pub(super) async fn wait_until_stopped(
 /// Polls the candidate for a limited time, and returns the successors that it has seen, by election.
 pub(super) async fn wait_for_next_leaders(
     agent: &CandidateClient,
-    terms: &Terms<'_>,
+    terms: &TermsByElection<'_>,
 ) -> BTreeMap<String, SeenLeader> {
     let begun = clock::now().at;
     let mut leaders = BTreeMap::new();
@@ -97,7 +97,7 @@ pub(super) async fn wait_for_next_leaders(
 }
 
 /// Those of the `names` for which the candidate sees neither a leader nor a pause. Empty if the candidate has exited, as a job does.
-pub(super) async fn leaderless(agent: &CandidateClient, names: BTreeSet<&str>) -> Vec<String> {
+pub(super) async fn leaderless_elections(agent: &CandidateClient, names: BTreeSet<&str>) -> Vec<String> {
     if names.is_empty() {
         return Vec::new();
     }

@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn dead_node_remedy_only_for_unreachable_bundled_voter() {
+    fn dead_node_advice_is_shown_only_for_unreachable_bundled_voter() {
         let remedy = |host: &str, error| {
             dead_node_remedy(&Address::Tcp { host: host.to_owned(), port: 6379 }, error).unwrap_or_default()
         };

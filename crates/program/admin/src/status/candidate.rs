@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bare_namespace_is_not_counted_as_separate_owner() {
+    fn namespace_and_workload_in_same_namespace_count_as_one_election_owner() {
         let of = |owner: &&str| {
             let mut status = CandidateStatus::default();
             status.owner = Some((*owner).to_owned());

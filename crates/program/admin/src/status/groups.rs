@@ -36,7 +36,7 @@ pub struct MemberReport {
 }
 
 /// Whether this response names the primary that Quorate accepts.
-pub(crate) fn agrees(survey: &GroupSurvey, answer: &MemberInfo) -> bool {
+pub(crate) fn agrees_on_primary(survey: &GroupSurvey, answer: &MemberInfo) -> bool {
     survey
         .verdict
         .as_ref()
@@ -49,7 +49,7 @@ impl GroupReport {
             address: address.server(),
             primary: answer.as_ref().ok().map(|answer| answer.address.server()),
             epoch: answer.as_ref().ok().map(|answer| answer.witness_report.primary.epoch),
-            agrees: answer.as_ref().is_ok_and(|answer| agrees(survey, answer)),
+            agrees: answer.as_ref().is_ok_and(|answer| agrees_on_primary(survey, answer)),
             error: answer.as_ref().err().map(|error| printable(&error.advice().0)),
         });
         Self {

@@ -20,7 +20,7 @@ pub(super) struct LeaseHolder {
     left: Vec<(VoterIndex, Duration)>,
     /// The voters that store this holder, but have another Redis client's value at the lease key. Whether the lease
     /// is still valid there is unknown.
-    pub(super) with_foreign_key: VoterSet,
+    pub(super) voters_with_foreign_key: VoterSet,
     is_released: bool,
     who: HolderInfo,
 }
@@ -39,7 +39,7 @@ impl LeaseHolder {
     pub(super) fn validity(&self, list: VoterList) -> Option<Duration> {
         let mut left = self.left.clone();
         left.sort_unstable_by_key(|(_, left)| Reverse(*left));
-        list.at_quorum(left)
+        list.value_completing_quorum(left)
     }
 
     /// The holder's term, computed as candidates do: the largest term that a quorum has reached, or else the
@@ -49,7 +49,7 @@ impl LeaseHolder {
     /// afterwards a later term.
     pub(super) fn term(&self, list: VoterList) -> Term {
         let terms = self.terms.iter().copied();
-        let reached = list.at_quorum_by_key(terms.clone(), |&term| Reverse(term));
+        let reached = list.value_completing_quorum_by_key(terms.clone(), |&term| Reverse(term));
         reached.or_else(|| terms.map(|(_, term)| term).min()).unwrap_or_default()
     }
 
@@ -79,7 +79,7 @@ pub(super) fn lease_holders(polls: &[PollResult], members: VoterSet) -> Vec<Leas
                 ttl: None,
                 terms: vec![],
                 left: vec![],
-                with_foreign_key: VoterSet::EMPTY,
+                voters_with_foreign_key: VoterSet::EMPTY,
                 is_released: false,
                 who,
             });
@@ -92,7 +92,7 @@ pub(super) fn lease_holders(polls: &[PollResult], members: VoterSet) -> Vec<Leas
         match observation.key {
             _ if observation.seen.released => {}
             LeaseKey::Holders { left } => holder.left.push((voter, left)),
-            LeaseKey::Foreign { .. } => holder.with_foreign_key.insert(voter),
+            LeaseKey::Foreign { .. } => holder.voters_with_foreign_key.insert(voter),
             LeaseKey::Free => {}
         }
         if let (Some(details), None) = (&poll.details, &holder.who.identity) {
@@ -104,7 +104,7 @@ pub(super) fn lease_holders(polls: &[PollResult], members: VoterSet) -> Vec<Leas
 
 /// Derives the election's state from the holder that has a quorum, or else the highest term. The `unread` voters
 /// may also have that holder's lease.
-pub(super) fn state(
+pub(super) fn election_state(
     holder: Option<&LeaseHolder>,
     list: VoterList,
     answering: VoterSet,
@@ -115,7 +115,7 @@ pub(super) fn state(
     }
     let Some(holder) = holder else { return State::Vacant };
     let held = holder.holding_voters();
-    let visible = held.with(holder.with_foreign_key);
+    let visible = held.with(holder.voters_with_foreign_key);
     if list.is_quorum(held) {
         State::Leading
     } else if !visible.is_empty() && !holder.is_released && list.is_quorum(visible.with(unread)) {

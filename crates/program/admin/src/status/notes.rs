@@ -3,8 +3,8 @@
 use quorate_proto::{Ballot, LeaseKey, ListStage, TrustServers, whole_ms};
 
 use super::change::{ChangeRole, remedy_for_other_list};
-use super::voter::{PollResult, VoterCondition, incomplete_recovery_reason, same_server};
-use crate::wording::LOCK_OUT_REMEDY;
+use super::voter::{PollResult, VoterCondition, incomplete_recovery_reason, voters_on_same_server};
+use crate::wording::REVOKE_ACCESS_REMEDY;
 
 /// Builds the messages about all voters. Each message begins with the voter's name.
 pub(super) fn notes(polls: &[PollResult], conditions: &[VoterCondition]) -> Vec<String> {
@@ -86,7 +86,7 @@ fn single_voter_warning(poll: &PollResult) -> Option<String> {
 fn condition_note(poll: &PollResult, condition: VoterCondition, polls: &[PollResult]) -> Option<String> {
     match condition {
         VoterCondition::Member => None,
-        VoterCondition::Retired => poll.round_trip.map(|_| format!("is retired, but still runs; {LOCK_OUT_REMEDY}")),
+        VoterCondition::Retired => poll.round_trip.map(|_| format!("is retired, but still runs; {REVOKE_ACCESS_REMEDY}")),
         VoterCondition::Joining => Some(
             "is new or lost its data; running candidates let it rejoin after about one TTL, and until then its \
              vote counts only for the current leader"
@@ -97,7 +97,7 @@ fn condition_note(poll: &PollResult, condition: VoterCondition, polls: &[PollRes
         }
         VoterCondition::Duplicate => Some(format!(
             "is the same server as {}, so neither counts; give each voter a server of its own",
-            same_server(poll, polls).join(" and ")
+            voters_on_same_server(poll, polls).join(" and ")
         )),
         VoterCondition::Mismatch | VoterCondition::Replica | VoterCondition::Silent => {
             poll.error.clone().or_else(|| Some("did not answer as a voter".to_owned()))

@@ -44,7 +44,7 @@ pub struct SetReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voter_change: Option<VoterChangeStatus>,
     /// The candidates that lead at least one election, ordered by name.
-    pub leaders: Vec<LeaderShare>,
+    pub leaders: Vec<ElectionsOfLeader>,
     /// The elections whose leader is absent or unknown.
     pub without_leader: Vec<String>,
     /// Each election, in the order of the set.
@@ -61,7 +61,7 @@ pub struct SetReport {
 
 /// The elections that one candidate leads.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct LeaderShare {
+pub struct ElectionsOfLeader {
     /// The candidate's display name.
     #[serde(skip)]
     pub named: String,
@@ -99,7 +99,7 @@ impl<'a> ElectionPoller<'a> {
 
     /// Like [`Self::poll`], but adds the last failure of a single election. Reading the history for that puts
     /// more load on the voters.
-    pub(super) async fn poll_with_failure(&self) -> StatusReport {
+    pub(super) async fn poll_with_last_failure(&self) -> StatusReport {
         self.read(true).await
     }
 
@@ -117,7 +117,7 @@ impl<'a> ElectionPoller<'a> {
             let (candidates, _, failure) =
                 tokio::join!(roster.candidates(), RequestStore(&notes).read(&mut requests), failure);
             first.last_failure = failure.flatten().map(Box::new);
-            first = with_work(first, &candidates);
+            first = with_work_state(first, &candidates);
             first.candidates = candidates.into_iter().map(CandidateReport::from).collect();
             first.absent_revisions = absent_revisions(&first.candidates);
             return StatusReport::One(Box::new(with_pause(first, &requests)));
@@ -132,7 +132,7 @@ impl<'a> ElectionPoller<'a> {
         );
         let all = config.named_election().map(|_| first).into_iter().chain(others);
         let all: Vec<Report> =
-            all.map(|report| with_pause(with_work(report, &candidates), &requests)).collect();
+            all.map(|report| with_pause(with_work_state(report, &candidates), &requests)).collect();
         let has_quorum = has_quorum && all.iter().all(Report::has_quorum);
         StatusReport::Several(SetReport::new(
             all,
@@ -143,7 +143,7 @@ impl<'a> ElectionPoller<'a> {
     }
 }
 
-fn with_work(mut report: Report, candidates: &[CandidateStatus]) -> Report {
+fn with_work_state(mut report: Report, candidates: &[CandidateStatus]) -> Report {
     report.work = leader_work_state(&report.election, report.leader.as_ref(), candidates.iter());
     report
 }
@@ -194,13 +194,14 @@ impl SetReport {
         has_quorum: bool,
         trust_servers: TrustServers,
     ) -> Self {
-        let mut shares: BTreeMap<String, LeaderShare> = BTreeMap::new();
+        let mut shares: BTreeMap<String, ElectionsOfLeader> = BTreeMap::new();
         for (leader, election) in
             elections.iter().filter_map(|report| Some((report.leader.as_ref()?, &report.election)))
         {
             let Leader { identity, cluster, address, .. } = leader.leader.clone();
             let named = leader.name();
-            let new = LeaderShare { named: named.clone(), identity, cluster, address, elections: Vec::new() };
+            let new =
+                ElectionsOfLeader { named: named.clone(), identity, cluster, address, elections: Vec::new() };
             shares.entry(named).or_insert(new).elections.push(election.clone());
         }
         let without = elections.iter().filter(|report| report.leader.is_none());

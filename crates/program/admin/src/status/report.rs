@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::candidate::CandidateReport;
 use super::change::ChangeRole;
-use super::lease_holders::{LeaseHolder, lease_holders, state};
+use super::lease_holders::{LeaseHolder, election_state, lease_holders};
 use super::long_ttl::LongTtl;
 use super::notes;
 use super::voter::{PollResult, VoterCondition, VoterReport, condition, ttl_unless_assumed, voter};
@@ -60,7 +60,7 @@ impl LeaderReport {
 /// How many voters may fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Margin {
+pub struct FailureTolerance {
     /// How many more voters may fail before the fully recovered voters are no longer a quorum; null if fewer than a
     /// quorum can vote now.
     pub may_fail: Option<usize>,
@@ -144,7 +144,7 @@ pub struct Report {
     /// How many voters have the lease key of the present or last holder.
     pub voters_held: usize,
     /// How many voters may fail.
-    pub margin: Margin,
+    pub margin: FailureTolerance,
     /// The Kubernetes node, if any, that runs so many voters that its loss would leave no quorum.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shared_node: Option<SharedNode>,
@@ -186,7 +186,7 @@ impl Report {
         let list = polls.first().map_or(VoterList::of(0), |poll| poll.lists.list());
         let conditions: Vec<_> = (0..polls.len()).map(|voter| condition(voter, polls, list)).collect();
         let voters_where = |predicate: fn(VoterCondition) -> bool| -> VoterSet {
-            list.deciding()
+            list.voters_counted_for_quorum()
                 .iter()
                 .filter(|&voter| conditions.get(voter).copied().is_some_and(predicate))
                 .collect()
@@ -199,10 +199,10 @@ impl Report {
             (
                 list.is_quorum(holder.holding_voters()),
                 holder.term(list),
-                holder.holding_voters().with(holder.with_foreign_key).len(),
+                holder.holding_voters().with(holder.voters_with_foreign_key).len(),
             )
         });
-        let state = state(holder.as_ref(), list, answering, unread);
+        let state = election_state(holder.as_ref(), list, answering, unread);
         let is_leading = state == State::Leading;
         let held = holder.as_ref().map_or(VoterSet::EMPTY, LeaseHolder::holding_voters);
         let top_holder = holder.as_ref().map(|holder| holder.leader(list));
@@ -217,7 +217,7 @@ impl Report {
         let long_ttl = long_ttl(polls);
         risks.extend(shared_node.iter().map(SharedNode::note).chain(long_ttl.map(LongTtl::note)));
         let is_new = |voter: usize| conditions.get(voter).is_some_and(|&one| is_new(one, &polls[voter]));
-        let are_voters_new = state == State::Vacant && list.deciding().iter().all(is_new);
+        let are_voters_new = state == State::Vacant && list.voters_counted_for_quorum().iter().all(is_new);
         Self {
             election: election.to_owned(),
             identity: (),
@@ -231,7 +231,7 @@ impl Report {
             longest_ttl: longest_ttl(polls),
             long_ttl,
             quorum: list.quorum_size(),
-            voters: list.deciding().len(),
+            voters: list.voters_counted_for_quorum().len(),
             voter_change: polls.first().and_then(|poll| voter_change(&poll.lists)),
             list,
             answering,
@@ -239,8 +239,8 @@ impl Report {
             trust_servers: polls.first().map(|poll| poll.trust).unwrap_or_default(),
             voters_answering: answering.len(),
             voters_held: held.len(),
-            margin: Margin {
-                may_fail: may_fail(list, members, &voter),
+            margin: FailureTolerance {
+                may_fail: tolerated_voter_failures(list, members, &voter),
                 spare: if is_leading { list.tolerated_failures(held) } else { None },
             },
             shared_node,
@@ -269,7 +269,7 @@ impl Report {
     /// The voters that count towards the quorum and have not fully recovered (see [`VoterReport::is_back`]).
     #[must_use]
     pub fn unrecovered_voters(&self) -> Vec<&str> {
-        let deciding = self.list.deciding().iter().map(|voter| &self.voter[voter]);
+        let deciding = self.list.voters_counted_for_quorum().iter().map(|voter| &self.voter[voter]);
         deciding.filter(|voter| !voter.is_back).map(|voter| voter.name.as_str()).collect()
     }
 
@@ -326,7 +326,7 @@ fn long_ttl(polls: &[PollResult]) -> Option<LongTtl> {
     LongTtl::new(longest_ttl(polls), of_holder.chain(polls.iter().map(|poll| poll.configured_ttl)).max()?)
 }
 
-fn may_fail(list: VoterList, members: VoterSet, voters: &[VoterReport]) -> Option<usize> {
+fn tolerated_voter_failures(list: VoterList, members: VoterSet, voters: &[VoterReport]) -> Option<usize> {
     let back = members.iter().filter(|&voter| voters[voter].is_back).collect();
     list.is_quorum(members).then(|| list.tolerated_failures(back).unwrap_or(0))
 }

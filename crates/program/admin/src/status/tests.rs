@@ -56,7 +56,7 @@ fn state_is_unclear_if_silent_voters_could_complete_quorum() {
 }
 
 #[test]
-fn highest_term_decides_between_released_and_expired() {
+fn status_shows_released_or_expired_according_to_highest_term() {
     assert_eq!(observed(&[released(1, 2), released(2, 2), expired(3, 1)]).state, State::Released);
     let ended = observed(&[expired(1, 2), expired(2, 2), released(3, 1)]);
     assert_eq!((ended.state, ended.last_holder.as_ref().unwrap().leader.term), (State::Expired, 102));
@@ -74,7 +74,7 @@ fn duplicate_server_does_not_count_towards_quorum() {
 }
 
 #[test]
-fn voter_with_foreign_key_counts_as_unknown() {
+fn voter_with_lease_key_from_other_program_counts_as_unknown() {
     let foreign = |left| Observation { key: LeaseKey::Foreign { left }, ..held(3, 1, 0) };
     let report = observed(&[held(1, 1, 9_000), held(2, 1, 8_000), foreign(None)]);
     assert_eq!((report.state, report.voters_held), (State::Leading, 2));

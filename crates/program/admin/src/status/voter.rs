@@ -45,7 +45,7 @@ pub(crate) struct PollResult {
 
 impl PollResult {
     pub(crate) fn is_only_voter(&self) -> bool {
-        self.lists.list().deciding() == self.lists.set_of([self.name.as_str()])
+        self.lists.list().voters_counted_for_quorum() == self.lists.set_of([self.name.as_str()])
     }
 
     pub(super) fn observation(&self) -> Option<&Observation> {
@@ -104,7 +104,7 @@ impl VoterCondition {
 /// The state of a voter's stored data, which decides whether the voter can grant a lease that nobody holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct MemoryReport {
+pub struct StoredDataReport {
     /// Whether the voter has a floor: a term that all later terms exceed.
     pub has_floor: bool,
     /// A lower bound on the age of the voter's data, as counted by candidates.
@@ -113,7 +113,7 @@ pub struct MemoryReport {
     pub needed_age_ms: u64,
 }
 
-impl MemoryReport {
+impl StoredDataReport {
     /// Whether the voter's data has reached the needed age.
     #[must_use]
     pub fn is_old_enough(&self) -> bool {
@@ -159,7 +159,7 @@ pub struct VoterReport {
     #[serde(skip)]
     pub(crate) lost_ttl: Option<Duration>,
     /// Whether the voter's data is complete and old enough to grant a lease that nobody holds.
-    pub memory: Option<MemoryReport>,
+    pub memory: Option<StoredDataReport>,
     /// How long the poll took.
     pub round_trip_ms: Option<f64>,
     /// The voter's wall clock minus this host's.
@@ -182,7 +182,7 @@ pub(super) fn condition(voter: usize, polls: &[PollResult], list: VoterList) -> 
     match &poll.response {
         _ if !list.active_voters().contains(voter) => VoterCondition::Retired,
         VoterResponse::Observed(observation) => {
-            if !same_server(poll, polls).is_empty() {
+            if !voters_on_same_server(poll, polls).is_empty() {
                 return VoterCondition::Duplicate;
             }
             match observation.standing {
@@ -198,7 +198,7 @@ pub(super) fn condition(voter: usize, polls: &[PollResult], list: VoterList) -> 
 }
 
 /// The other voters whose response came from the same server process. Candidates detect duplicates in the same way.
-pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec<&'a str> {
+pub(super) fn voters_on_same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec<&'a str> {
     let asked = poll.lists.list().active_voters().iter().filter_map(|voter| polls.get(voter));
     duplicate_voters(
         &poll.name,
@@ -261,7 +261,7 @@ pub(super) fn voter(
         lost_ttl: observation
             .filter(|shown| shown.memory.has_floor)
             .and_then(|_| ttl_unless_assumed(poll.lost_ttl)),
-        memory: observation.map(|observation| MemoryReport {
+        memory: observation.map(|observation| StoredDataReport {
             has_floor: observation.memory.has_floor,
             age_ms: whole_ms(observation.memory.age),
             needed_age_ms: whole_ms(observer_wait(observation.memory.lost_ttl)),

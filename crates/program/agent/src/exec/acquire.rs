@@ -11,13 +11,13 @@ use quorate_runtime::{
     CandidateControl, ElectionHandle, InertReason, Phase, Snapshot, VoterStanding, VoterStatus, Wait,
 };
 use quorate_steering::Node;
-use quorate_supervisor::gate::runner::{Acquire, Obstacle, OuterLeases};
+use quorate_supervisor::gate::runner::{Acquire, NotElectedReason, OuterLeases};
 use tokio::runtime::Handle;
 
-use super::other_runs::OtherRuns;
+use super::other_runs::DuplicateRunDetector;
 
 /// The interval between checks whether an outer `exec` holds the lease.
-const NESTING_POLL_INTERVAL: Duration = Duration::from_millis(20);
+const OUTER_LEASE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The interval between checks whether another candidate leads. An election takes less than a millisecond.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
@@ -32,11 +32,11 @@ const MAX_EXTRA_WAIT_TTLS: u32 = 5;
 
 /// The maximum age of a leadership that counts as the same scheduled run of a job, even with a long
 /// `--hold-at-least`. Cron starts a job at most once a minute, and a host may be some seconds late.
-const MAX_TERM_AGE_IN_RUN: Duration = Duration::from_secs(50);
+const MAX_TERM_AGE_FOR_SAME_JOB_RUN: Duration = Duration::from_secs(50);
 
 /// How long `--once` waits for a quorum, capped at two TTLs. Matches the wait for new voters, and is well
 /// below the default `--hold-at-least`.
-const MAX_OUTAGE: Duration = Duration::from_secs(20);
+const MAX_QUORUM_OUTAGE: Duration = Duration::from_secs(20);
 
 /// An election that a command waits for.
 #[derive(Clone)]
@@ -58,20 +58,20 @@ pub async fn wait_for_acquire_failure(
     acquire: Acquire,
     hold: Duration,
     contenders: Vec<Contender>,
-) -> Obstacle {
+) -> NotElectedReason {
     let started_at = clock::now();
     let outer = OuterLeases::inherited();
     let slots: Vec<_> = contenders.iter().map(|contender| contender.handle.clone()).collect();
     let mut others: Vec<_> = contenders
         .into_iter()
-        .map(|contender| OtherRuns::new(contender, acquire, started_at, hold))
+        .map(|contender| DuplicateRunDetector::new(contender, acquire, started_at, hold))
         .collect();
     let limit = acquire_timeout(acquire);
     let waited = || clock::now().at.observer_elapsed(started_at.at);
     let waiting = async {
         loop {
             tokio::time::sleep(limit.saturating_sub(waited()).max(POLL_INTERVAL)).await;
-            others.iter_mut().for_each(OtherRuns::update);
+            others.iter_mut().for_each(DuplicateRunDetector::update);
             if !zip(&slots, &others).all(|(handle, others)| should_give_up(handle, others, acquire, waited()))
             {
                 continue;
@@ -94,11 +94,11 @@ pub async fn wait_for_acquire_failure(
         OuterLeases::log_refusal(&first.candidate_info().election);
         // An enclosing `exec` holds the lease, so waiting is pointless. If there is a timeout, report what its
         // expiry would report.
-        return if acquire == Acquire::Forever { Obstacle::Itself } else { Obstacle::Holder };
+        return if acquire == Acquire::Forever { NotElectedReason::Itself } else { NotElectedReason::Holder };
     }
     let mut obstacles = zip(&slots, zip(waits, &others))
         .map(|(handle, (wait, others))| report_not_elected(handle, others, wait, started_at.wall_us, hold));
-    obstacles.find(|obstacle| *obstacle != Obstacle::Holder).unwrap_or(Obstacle::Holder)
+    obstacles.find(|obstacle| *obstacle != NotElectedReason::Holder).unwrap_or(NotElectedReason::Holder)
 }
 
 /// How long to wait for another holder to release the lease.
@@ -117,7 +117,7 @@ async fn wait_until_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) {
         return std::future::pending().await;
     }
     while !are_held_by(outer, slots) {
-        tokio::time::sleep(NESTING_POLL_INTERVAL).await;
+        tokio::time::sleep(OUTER_LEASE_POLL_INTERVAL).await;
     }
 }
 
@@ -130,7 +130,12 @@ fn are_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) -> bool {
 }
 
 /// Whether there is no reason to wait for this election any longer.
-fn should_give_up(handle: &ElectionHandle, others: &OtherRuns, acquire: Acquire, waited: Duration) -> bool {
+fn should_give_up(
+    handle: &ElectionHandle,
+    others: &DuplicateRunDetector,
+    acquire: Acquire,
+    waited: Duration,
+) -> bool {
     let limit = acquire_timeout(acquire);
     let ttl = handle.candidate_info().ttl;
     let now = clock::now();
@@ -153,7 +158,7 @@ fn should_give_up(handle: &ElectionHandle, others: &OtherRuns, acquire: Acquire,
                 && !others.needs_confirmation(&leader)
         }) || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
     let is_past_max_wait = waited > limit + ttl * MAX_EXTRA_WAIT_TTLS && handle.inert_reason().is_none();
-    let waits_for_voters = matches!(acquire, Acquire::Once { .. }) && waited < MAX_OUTAGE.min(2 * ttl);
+    let waits_for_voters = matches!(acquire, Acquire::Once { .. }) && waited < MAX_QUORUM_OUTAGE.min(2 * ttl);
     let should_give_up = is_taken
         || others.holder().is_some()
         || is_past_max_wait
@@ -172,17 +177,17 @@ pub(super) fn is_earlier_pod_of_own_job(handle: &ElectionHandle, leader: Option<
 
 fn report_not_elected(
     handle: &ElectionHandle,
-    others: &OtherRuns,
+    others: &DuplicateRunDetector,
     wait: Option<Wait>,
     start_wall_us: u64,
     hold: Duration,
-) -> Obstacle {
+) -> NotElectedReason {
     let now = clock::now();
     let snapshot = handle.snapshot(now);
     let other_run_obstacle =
         if snapshot.pause.is_some() { None } else { others.log_obstacle(snapshot.leader.is_some()) };
     let obstacle = other_run_obstacle.unwrap_or_else(|| log_obstacle(handle, &snapshot, wait, now));
-    if obstacle == Obstacle::Holder
+    if obstacle == NotElectedReason::Holder
         && let Some(leader) = snapshot.leader.as_ref().or(others.holder())
         && let Some(age) = age_of_earlier_run(leader.term, start_wall_us, hold)
     {
@@ -191,7 +196,7 @@ fn report_not_elected(
             "this run may be skipped on every host: the lease seems to be held for an earlier run; --hold-at-least and \
             the job itself must be shorter than the time between two runs");
     }
-    if handle.has_quorum() || other_run_obstacle.is_some() { obstacle } else { Obstacle::NoQuorum }
+    if handle.has_quorum() || other_run_obstacle.is_some() { obstacle } else { NotElectedReason::NoQuorum }
 }
 
 /// How long before this process started the leader was elected; `None` if both may belong to the same
@@ -203,7 +208,11 @@ fn report_not_elected(
 fn age_of_earlier_run(term: Term, start_wall_us: u64, hold: Duration) -> Option<Duration> {
     let age = Duration::from_micros(start_wall_us).checked_sub(Duration::from_millis(term))?;
     // With the default `--hold-at-least` of `--once`, a host may start late by that whole time without causing a warning.
-    let max_age = if hold == once::DEFAULT_HOLD { hold } else { (hold / 2).min(MAX_TERM_AGE_IN_RUN) };
+    let max_age = if hold == once::DEFAULT_HOLD_AT_LEAST {
+        hold
+    } else {
+        (hold / 2).min(MAX_TERM_AGE_FOR_SAME_JOB_RUN)
+    };
     (!hold.is_zero() && age > max_age).then_some(age)
 }
 
@@ -213,7 +222,12 @@ fn voter_names(snapshot: &Snapshot, predicate: impl Fn(&VoterStatus) -> bool) ->
 }
 
 /// Logs why this candidate was not elected: who leads and until when, or which voters are missing.
-fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, wait: Option<Wait>, now: Now) -> Obstacle {
+fn log_obstacle(
+    handle: &ElectionHandle,
+    snapshot: &Snapshot,
+    wait: Option<Wait>,
+    now: Now,
+) -> NotElectedReason {
     let election = &snapshot.election;
     let retry_in_ms = wait.as_ref().map(|wait| whole_ms(wait.left(now.at)));
     let renewed_ago_ms = wait.and_then(|wait| wait.renewed_ago(now.at)).map(whole_ms);
@@ -229,24 +243,24 @@ fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, wait: Option<Wait>
         let identity = leader.identity.as_deref().unwrap_or("unknown");
         if is_earlier_pod_of_own_job(handle, Some(identity)) {
             tracing::warn!(%election, leader = identity, "not elected: an earlier pod of this Job still holds the lease");
-            return Obstacle::Other;
+            return NotElectedReason::Other;
         }
         let until = handle.leased_until(now);
         tracing::info!(%election, leader = identity, term = leader.term, until, renewed_ago_ms, retry_in_ms,
             "not elected: another candidate leads until then, and longer if it renews its lease");
-        return Obstacle::Holder;
+        return NotElectedReason::Holder;
     } else if handle.is_taken() {
         let voters = voter_names(snapshot, |voter| voter.foreign_key.is_some());
         let left_ms = snapshot.voter.iter().filter_map(|voter| voter.foreign_key?.ttl_ms).max();
         tracing::info!(%election, voters, left_ms, "not elected: another client holds the lease");
-        return Obstacle::Holder;
+        return NotElectedReason::Holder;
     } else {
         let joining = voter_names(snapshot, |voter| voter.standing == Some(VoterStanding::Joining));
         tracing::warn!(%election, joining, retry_in_ms,
             "not elected: voters that have just been started cannot vote yet, or the lease of a crashed leader has \
             not expired; try again after one ttl");
     }
-    Obstacle::Other
+    NotElectedReason::Other
 }
 
 #[cfg(test)]
@@ -301,11 +315,11 @@ mod tests {
             "it would not say why"
         );
         handle.set_voter(0, voter_with_key(LeaseKey::Foreign { left: Some(TTL) }));
-        assert_eq!(waiting.await, Obstacle::Holder);
+        assert_eq!(waiting.await, NotElectedReason::Holder);
     }
 
     #[test]
-    fn old_term_counts_as_earlier_job_run() {
+    fn holder_with_old_enough_term_is_attributed_to_earlier_job_run() {
         let is_earlier = |age_s: u64, hold_s| {
             age_of_earlier_run(1_000_000, (1_000 + age_s) * 1_000_000, Duration::from_secs(hold_s)).is_some()
         };

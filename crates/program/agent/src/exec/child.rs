@@ -52,7 +52,7 @@ impl ChildArguments {
     /// The system refuses a process, a thread or a descriptor, or the parent is gone.
     pub fn execute(self, supervision: Supervision) -> anyhow::Result<Exit> {
         if supervision.is_unguarded() {
-            let stops = StopSignals { kinds: &stop_signals(), from_runtime: &[] };
+            let stops = StopSignals { kinds: &stop_signals(), container_runtime_signals: &[] };
             let ended = process_split::guard_elector(self.log, &self.election, stops, Scope::CommandOfSet)?;
             return Ok(ended.unwrap_or(Exit::NotElected));
         }
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn child_arguments_parse_only_child_command_lines() {
+    fn child_process_arguments_round_trip_and_other_subcommands_are_ignored() {
         let log = Log { format: LogFormat::Json, level: LogLevel::Warn };
         let arguments = ChildArguments { election: "--shard 3".to_owned(), log };
         let mut line = vec![OsString::from("quorate")];

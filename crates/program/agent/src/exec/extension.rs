@@ -64,7 +64,7 @@ impl SingleCommand {
         let gate_factory = Box::new(move |election: LocalElection| {
             let (plan, shutdown, deadline_sender, started) =
                 runner_arguments.take().context("a single election has begun twice")?;
-            election.expect_command(&plan);
+            election.register_command(&plan);
             let (gate, outcome) = runner::start(plan, Box::new(election), shutdown, deadline_sender)
                 .context("cannot start the thread that supervises the command")?;
             // Ignore a failed send: the receiver is dropped only when `exec` is exiting.
@@ -130,7 +130,7 @@ pub(super) fn for_set(
     };
     let (commands, supervising) = CommandSet::new(set_plan, shutdown).context("cannot listen for signals")?;
     let gate_factory = Box::new(move |election: LocalElection| {
-        election.expect_command(&plan);
+        election.register_command(&plan);
         Ok(vec![commands.add(Box::new(election))])
     });
     let companion = Box::pin(async move {

@@ -17,18 +17,18 @@ use quorate_proto::{Moment, Now, Term, Timing, whole_ms};
 use quorate_redis::VoterErrorKind;
 use quorate_runtime::{HolderInfo, Leader, Phase, Rival, Tenure, VoterStanding, rfc3339};
 use quorate_steering::{NoteStore, read_history, unreadable_voters};
-use quorate_supervisor::gate::runner::{Acquire, Obstacle};
+use quorate_supervisor::gate::runner::{Acquire, NotElectedReason};
 use tokio::task::JoinHandle;
 
 use super::acquire::{Contender, acquire_timeout, is_earlier_pod_of_own_job};
 
 /// The time without a quorum that counts as an outage. Shorter delays are normal at startup.
-const MIN_OUTAGE: Duration = Duration::from_secs(1);
+const MIN_QUORUM_OUTAGE: Duration = Duration::from_secs(1);
 /// The interval between reads of the history. A leader writes its entry 300 ms after its election.
-const READ_INTERVAL: Duration = Duration::from_millis(200);
+const HISTORY_READ_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Tracks whether another host has taken the current run of the job.
-pub(super) struct OtherRuns {
+pub(super) struct DuplicateRunDetector {
     contender: Contender,
     acquire: Acquire,
     started_at: Now,
@@ -36,11 +36,11 @@ pub(super) struct OtherRuns {
     state: State,
     has_seen_live_lease: bool,
     /// The term of a holder whose lease a quorum has shown as expired, before any lease was seen alive.
-    expired_at_start: Option<Term>,
+    term_expired_at_start: Option<Term>,
     /// The last holder that the history lacked, as it was last seen.
-    unrecorded_holder: Option<Rival>,
+    holder_missing_from_history: Option<Rival>,
     history_task: Option<JoinHandle<History>>,
-    next_read: Moment,
+    next_history_read: Moment,
 }
 
 enum State {
@@ -62,7 +62,7 @@ enum History {
     Forbidden,
 }
 
-impl OtherRuns {
+impl DuplicateRunDetector {
     pub(super) fn new(contender: Contender, acquire: Acquire, started_at: Now, hold: Duration) -> Self {
         Self {
             contender,
@@ -71,10 +71,10 @@ impl OtherRuns {
             hold,
             state: State::Campaigning,
             has_seen_live_lease: false,
-            expired_at_start: None,
-            unrecorded_holder: None,
+            term_expired_at_start: None,
+            holder_missing_from_history: None,
             history_task: None,
-            next_read: started_at.at,
+            next_history_read: started_at.at,
         }
     }
 
@@ -104,24 +104,24 @@ impl OtherRuns {
         let mut live = rivals.iter().filter(|rival| !rival.has_expired);
         self.has_seen_live_lease |= live.clone().next().is_some();
         if has_quorum && !self.has_seen_live_lease {
-            self.expired_at_start =
-                rivals.iter().map(|rival| rival.holder.term).chain(self.expired_at_start).max();
+            self.term_expired_at_start =
+                rivals.iter().map(|rival| rival.holder.term).chain(self.term_expired_at_start).max();
         }
-        let leader = leader.filter(|leader| Some(leader.term) > self.expired_at_start);
+        let leader = leader.filter(|leader| Some(leader.term) > self.term_expired_at_start);
         // A lease seen at only a minority of voters counts after a delay, because hosts that start together see
         // each other's failed attempts.
         let may_have_leader = leader.is_some_and(|leader| self.needs_confirmation(&leader))
-            || waited >= MIN_OUTAGE
+            || waited >= MIN_QUORUM_OUTAGE
                 && live.clone().any(|rival| rival.may_have_led && self.needs_confirmation(&rival.holder));
-        if matches!(self.acquire, Acquire::Once { .. }) && !has_quorum && waited >= MIN_OUTAGE {
-            self.suspend();
+        if matches!(self.acquire, Acquire::Once { .. }) && !has_quorum && waited >= MIN_QUORUM_OUTAGE {
+            self.suspend_campaign();
             // Discard a history read that began before the outage: it would miss runs during the outage.
             self.history_task = None;
         } else if matches!(self.state, State::Campaigning)
             && handle.phase(now) == Phase::Observing
             && may_have_leader
         {
-            self.suspend();
+            self.suspend_campaign();
         }
         let history = self.poll_history_task(now);
         let is_leading = |holder: &Leader| {
@@ -140,9 +140,11 @@ impl OtherRuns {
         }
         let is_in_doubt = matches!(self.state, State::Suspended { .. })
             || live.next().is_some() && handle.leader(now).is_none();
-        if is_in_doubt && has_quorum && self.history_task.is_none() && !now.is_before(self.next_read) {
-            self.history_task =
-                Some(self.contender.runtime.spawn(task::bind_to_process(read(self.contender.clone()))));
+        if is_in_doubt && has_quorum && self.history_task.is_none() && !now.is_before(self.next_history_read)
+        {
+            self.history_task = Some(
+                self.contender.runtime.spawn(task::bind_to_process(fetch_history(self.contender.clone()))),
+            );
         }
     }
 
@@ -154,7 +156,7 @@ impl OtherRuns {
             && !is_earlier_pod_of_own_job(&self.contender.handle, leader.identity.as_deref())
     }
 
-    fn suspend(&mut self) {
+    fn suspend_campaign(&mut self) {
         if matches!(self.state, State::Campaigning) {
             self.contender.control.stop_campaigning();
         }
@@ -164,7 +166,7 @@ impl OtherRuns {
     fn poll_history_task(&mut self, now: Moment) -> Option<History> {
         let history = self.history_task.as_mut()?.now_or_never()?;
         self.history_task = None;
-        self.next_read = now.plus(READ_INTERVAL);
+        self.next_history_read = now.plus(HISTORY_READ_INTERVAL);
         history.ok()
     }
 
@@ -187,11 +189,12 @@ impl OtherRuns {
                 && rival.holder.term >= self.hold_window_start_ms()
                 && last.as_ref().is_none_or(|last| last.term < rival.holder.term)
         };
-        let unrecorded_holder = rivals.iter().filter(is_unrecorded).min_by_key(|rival| rival.has_expired);
-        let seen = unrecorded_holder.cloned().or(self.unrecorded_holder.take());
-        self.unrecorded_holder =
+        let holder_missing_from_history =
+            rivals.iter().filter(is_unrecorded).min_by_key(|rival| rival.has_expired);
+        let seen = holder_missing_from_history.cloned().or(self.holder_missing_from_history.take());
+        self.holder_missing_from_history =
             seen.filter(|rival| last.as_ref().is_none_or(|last| last.term < rival.holder.term));
-        match (unrecorded_holder, last.filter(|last| self.is_this_run(last))) {
+        match (holder_missing_from_history, last.filter(|last| self.is_this_run(last))) {
             // Stay suspended until the rival's lease is renewed, released or expired.
             (Some(rival), _) if !rival.has_expired => {
                 self.state = State::Suspended { is_history_unreadable: false }
@@ -203,7 +206,7 @@ impl OtherRuns {
             (Some(rival), None) => self.skip_run(rival.holder.clone(), true),
             (None, None) => {
                 if let Some(rival) =
-                    self.unrecorded_holder.take().filter(|rival| self.may_have_run_job(rival))
+                    self.holder_missing_from_history.take().filter(|rival| self.may_have_run_job(rival))
                 {
                     return self.skip_run(rival.holder, true);
                 }
@@ -243,7 +246,7 @@ impl OtherRuns {
     }
 
     /// Logs why this process does not run the job. `None` if other runs are not the reason.
-    pub(super) fn log_obstacle(&self, has_leader: bool) -> Option<Obstacle> {
+    pub(super) fn log_obstacle(&self, has_leader: bool) -> Option<NotElectedReason> {
         let election = &self.contender.handle.candidate_info().election;
         match &self.state {
             // The caller logs a current leader in more detail.
@@ -251,24 +254,24 @@ impl OtherRuns {
             State::TakenByOther { holder, may_be_incomplete: false } => {
                 tracing::info!(%election, leader = holder.identity, term = holder.term,
                     "not elected: another candidate has started this run");
-                Some(Obstacle::Holder)
+                Some(NotElectedReason::Holder)
             }
             State::TakenByOther { holder, may_be_incomplete: true } => {
                 tracing::warn!(%election, leader = holder.identity, term = holder.term,
                     "not elected: another candidate has taken this run, and may not have finished it; see `quorate history`");
-                Some(Obstacle::Other)
+                Some(NotElectedReason::Other)
             }
             State::Suspended { is_history_unreadable: true } => {
                 tracing::warn!(%election, "not elected: another host may have run the job while the voters were \
                     unreachable, and the history cannot be read; `quorate history` says why");
-                Some(Obstacle::NoQuorum)
+                Some(NotElectedReason::NoQuorum)
             }
             State::Campaigning | State::Suspended { .. } => None,
         }
     }
 }
 
-async fn read(Contender { handle, node, .. }: Contender) -> History {
+async fn fetch_history(Contender { handle, node, .. }: Contender) -> History {
     let info = handle.candidate_info();
     let timeout = Timing::from_ttl(info.ttl).voter_timeout;
     let note_store = NoteStore::new(node.scoped(&info.election).collect(), timeout);

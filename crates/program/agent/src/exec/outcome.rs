@@ -1,7 +1,7 @@
 //! Derives the exit code of `exec` from the way in which the supervision of its command ended.
 
 use quorate_supervisor::crash_loop::CrashLoop;
-use quorate_supervisor::gate::runner::{ExecOutcome, Obstacle};
+use quorate_supervisor::gate::runner::{ExecOutcome, NotElectedReason};
 
 use crate::Exit;
 
@@ -28,12 +28,12 @@ impl ExitPolicy {
             ExecOutcome::ShutDown => self.on_shutdown,
             ExecOutcome::Command(ended) => Exit::Command(ended.code),
             ExecOutcome::Failed(code) => Exit::Command(code),
-            ExecOutcome::NotElected(Obstacle::Holder) => {
+            ExecOutcome::NotElected(NotElectedReason::Holder) => {
                 self.conflict_code.map_or(Exit::NotElected, Exit::Command)
             }
-            ExecOutcome::NotElected(Obstacle::Itself) => Exit::Configuration,
-            ExecOutcome::NotElected(Obstacle::NoQuorum) => Exit::NoQuorum,
-            ExecOutcome::NotElected(Obstacle::Other) | ExecOutcome::Lost => Exit::NotElected,
+            ExecOutcome::NotElected(NotElectedReason::Itself) => Exit::Configuration,
+            ExecOutcome::NotElected(NotElectedReason::NoQuorum) => Exit::NoQuorum,
+            ExecOutcome::NotElected(NotElectedReason::Other) | ExecOutcome::Lost => Exit::NotElected,
         }
     }
 }

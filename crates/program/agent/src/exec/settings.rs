@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_config::{Config, Readiness, Watchdog, service_flags};
-use quorate_http::agent_discovery::reachable;
+use quorate_http::agent_discovery::connectable_address;
 use quorate_steering::{InCluster, Revision, TrialTimeout, WorkPolicy};
 use quorate_supervisor::gate::health::HealthCheck;
 use quorate_supervisor::gate::lifecycle::Lifecycle;
@@ -16,7 +16,7 @@ use quorate_supervisor::guardian::{self, CommandSpec, Isolation};
 use quorate_supervisor::isolation::PidNamespace;
 
 /// Added to the default trial timeout, because work without a startup probe also needs time to start.
-const TRIAL_MARGIN: Duration = Duration::from_mins(2);
+const TRIAL_TIMEOUT_MARGIN: Duration = Duration::from_mins(2);
 
 /// Whether the command is a service or a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -115,7 +115,7 @@ impl ExecSettings {
         let is_single_attempt = self.has_acquire_timeout() && self.on_exit == OnExit::Exit;
         let mut environment = vec![
             ("QUORATE_IDENTITY".to_owned(), Some(config.identity.clone().into())),
-            ("QUORATE_ADDRESS".to_owned(), Some(reachable(address).to_string().into())),
+            ("QUORATE_ADDRESS".to_owned(), Some(connectable_address(address).to_string().into())),
             // Without a status file the variable is unset, so the command does not inherit it from an outer `quorate exec`.
             ("QUORATE_STATUS_FILE".to_owned(), config.status_file.clone().map(PathBuf::into_os_string)),
         ];
@@ -177,7 +177,7 @@ impl ExecSettings {
         let health = self.health.as_ref().filter(|_| self.roles.is_none());
         // No timeout cuts short a start that the health check allows.
         let min_timeout = health.map_or(Duration::ZERO, HealthCheck::start_allowance);
-        let allowance = (lifecycle.start_allowance() + TRIAL_MARGIN).max(min_timeout);
+        let allowance = (lifecycle.start_allowance() + TRIAL_TIMEOUT_MARGIN).max(min_timeout);
         WorkPolicy {
             revision,
             has_readiness: lifecycle.has_readiness(),

@@ -16,7 +16,7 @@ use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_redis::slot_name;
 use quorate_runtime::{BoxFuture, ElectionHandle, Phase, WorkEvent};
-use quorate_supervisor::gate::runner::{self, Acquire, CommandPlan, ExecOutcome, Obstacle, Report};
+use quorate_supervisor::gate::runner::{self, Acquire, CommandPlan, ExecOutcome, NotElectedReason, Report};
 use quorate_supervisor::gate::{Election, Gate, GateKind, Leadership};
 use quorate_supervisor::guardian::DeadlineSender;
 use tokio::sync::{Notify, oneshot};
@@ -44,7 +44,7 @@ pub(super) struct SlotsBuilder {
     selection: Arc<SlotSelection>,
     /// The gate that tells the runner thread to start and stop the command. The runner ends when this gate is
     /// dropped, so the gate cannot be stored in [`Slots`], which the runner owns.
-    running: Arc<Mutex<Option<RunnerHandle>>>,
+    runner_handle: Arc<Mutex<Option<RunnerHandle>>>,
 }
 
 struct RunnerHandle {
@@ -54,7 +54,7 @@ struct RunnerHandle {
 
 struct SlotSelection {
     state: Mutex<State>,
-    closed: Notify,
+    gate_closed: Notify,
 }
 
 struct State {
@@ -68,7 +68,7 @@ struct State {
 
 struct SlotGate {
     slot: usize,
-    running: Arc<Mutex<Option<RunnerHandle>>>,
+    runner_handle: Arc<Mutex<Option<RunnerHandle>>>,
     /// Whether the command was started for the current leadership of this slot.
     has_opened: bool,
 }
@@ -85,8 +85,8 @@ impl Slots {
         SlotsBuilder {
             name: name.into(),
             elections: std::iter::repeat_with(|| None).take(limit).collect(),
-            selection: Arc::new(SlotSelection { state, closed: Notify::new() }),
-            running: Arc::default(),
+            selection: Arc::new(SlotSelection { state, gate_closed: Notify::new() }),
+            runner_handle: Arc::default(),
         }
     }
 
@@ -96,7 +96,7 @@ impl Slots {
             if self.campaign_for_more_slots(clock::now().at) {
                 tokio::time::sleep(POLL_INTERVAL).await;
             } else {
-                self.selection.closed.notified().await;
+                self.selection.gate_closed.notified().await;
             }
         }
         std::future::pending().await
@@ -132,7 +132,7 @@ impl Slots {
     }
 
     /// Whether the command may run for this slot, which has just been won. Stops the campaigns that are not needed.
-    fn choose(&self, won_slot: usize) -> bool {
+    fn try_select_slot(&self, won_slot: usize) -> bool {
         let mut state = lock(&self.selection.state);
         let is_chosen = !state.is_command_active && state.is_campaigning[won_slot];
         if is_chosen {
@@ -179,7 +179,7 @@ impl Election for Slots {
         &self,
         acquire: Acquire,
         hold_at_least: Duration,
-    ) -> LocalBoxFuture<'static, Obstacle> {
+    ) -> LocalBoxFuture<'static, NotElectedReason> {
         let slots = self.all.iter().map(LocalElection::contender).collect();
         Box::pin(acquire::wait_for_acquire_failure(acquire, hold_at_least, slots))
     }
@@ -208,7 +208,7 @@ impl SlotsBuilder {
         election.control.stop_campaigning();
         election.handle.report(WorkEvent::CommandExpected);
         self.elections[slot] = Some(election);
-        Some(Box::new(SlotGate { slot, running: Arc::clone(&self.running), has_opened: false }))
+        Some(Box::new(SlotGate { slot, runner_handle: Arc::clone(&self.runner_handle), has_opened: false }))
     }
 
     /// Takes the slots once all their elections have been added. Returns `Some` only once.
@@ -229,7 +229,7 @@ impl SlotsBuilder {
     ) -> io::Result<oneshot::Receiver<ExecOutcome>> {
         plan.initial_reports().for_each(|report| slots.report(report));
         let (gate, outcome) = runner::start(plan, Box::new(slots.clone()), shutdown, deadline_sender)?;
-        *lock(&self.running) = Some(RunnerHandle { gate, slots: slots.clone() });
+        *lock(&self.runner_handle) = Some(RunnerHandle { gate, slots: slots.clone() });
         Ok(outcome)
     }
 }
@@ -240,8 +240,8 @@ impl Gate for SlotGate {
     }
 
     fn open(&mut self, term: Term) {
-        if let Some(RunnerHandle { gate, slots }) = &mut *lock(&self.running)
-            && slots.choose(self.slot)
+        if let Some(RunnerHandle { gate, slots }) = &mut *lock(&self.runner_handle)
+            && slots.try_select_slot(self.slot)
         {
             self.has_opened = true;
             gate.open(term);
@@ -249,19 +249,19 @@ impl Gate for SlotGate {
     }
 
     fn close(&mut self, reason: EndReason) -> BoxFuture<()> {
-        let mut running = lock(&self.running);
+        let mut runner_handle = lock(&self.runner_handle);
         if !std::mem::take(&mut self.has_opened) {
             return Box::pin(async {});
         }
-        let Some(RunnerHandle { gate, slots }) = running.as_mut() else {
+        let Some(RunnerHandle { gate, slots }) = runner_handle.as_mut() else {
             return Box::pin(async {});
         };
-        let closed = gate.close(reason);
+        let gate_closed = gate.close(reason);
         let selection = Arc::clone(&slots.selection);
         Box::pin(async move {
-            closed.await;
+            gate_closed.await;
             lock(&selection.state).is_command_active = false;
-            selection.closed.notify_one();
+            selection.gate_closed.notify_one();
         })
     }
 }

@@ -19,7 +19,8 @@ use super::choice::ErrorResponse;
 use super::{Endpoints, leases, readyz, resign, root, switchover, verify, watch};
 use crate::planted;
 
-const PATHS: &str = "/ /livez /readyz /leaderz /status /watch /verify /metrics, or POST /resign /switchover";
+const ENDPOINT_LIST: &str =
+    "/ /livez /readyz /leaderz /status /watch /verify /metrics, or POST /resign /switchover";
 
 const PROMETHEUS_CONTENT_TYPE: &str = "text/plain; version=0.0.4";
 
@@ -63,7 +64,7 @@ pub(super) fn router(endpoints: Endpoints) -> Router {
             }),
         )
         .fallback(async move || {
-            text_response(StatusCode::NOT_FOUND, format!("unknown path; use one of {PATHS}{more}"))
+            text_response(StatusCode::NOT_FOUND, format!("unknown path; use one of {ENDPOINT_LIST}{more}"))
         })
         .with_state(endpoints)
         .merge(leases.unwrap_or_default())
@@ -119,7 +120,7 @@ async fn leaderz(
     let claim = handle.claim().filter(|claim| claim.holds(now));
     let remaining_ms = claim
         .as_ref()
-        .map_or(0, |claim| (claim.remaining(now) + planted::excess_validity(handle)).as_millis());
+        .map_or(0, |claim| (claim.remaining(now) + planted::injected_extra_validity(handle)).as_millis());
     let leader = match &claim {
         Some(claim) => Some(handle.candidate_info().leading(claim.term)),
         None => handle.leader(now),
@@ -216,7 +217,7 @@ async fn status(
 }
 
 async fn scrape(State(endpoints): State<Endpoints>) -> Response {
-    match (endpoints.scrape)() {
+    match (endpoints.render_metrics)() {
         Ok(text) => ([(CONTENT_TYPE, PROMETHEUS_CONTENT_TYPE)], text).into_response(),
         Err(error) => {
             text_response(StatusCode::INTERNAL_SERVER_ERROR, format!("metrics cannot be written: {error}"))

@@ -19,7 +19,7 @@ use quorate_runtime::ElectionHandle;
 use serde_json::json;
 
 use super::Endpoints;
-use super::resign::{BROWSER_REFUSAL, PROXY_REFUSAL, authorize, log_refusal};
+use super::resign::{BROWSER_REFUSAL_MESSAGE, PROXY_REFUSAL_MESSAGE, authorize, log_refusal};
 
 /// What `quorate agent` adds to the endpoints.
 #[derive(Clone)]
@@ -56,8 +56,8 @@ async fn require_authorization(
     let is_forwarded = headers.keys().any(|name| name.as_str().starts_with("x-forwarded-"));
     let message = match authorize(&endpoints, &connection, headers).await {
         Err(message) => message,
-        Ok(()) if headers.contains_key("sec-fetch-site") => BROWSER_REFUSAL,
-        Ok(()) if is_forwarded && !has_token => PROXY_REFUSAL,
+        Ok(()) if headers.contains_key("sec-fetch-site") => BROWSER_REFUSAL_MESSAGE,
+        Ok(()) if is_forwarded && !has_token => PROXY_REFUSAL_MESSAGE,
         Ok(()) if needs_host && !has_loopback_host(headers) => {
             "the Host must be localhost or a loopback address; any other needs the token of http.resignTokenFile"
         }

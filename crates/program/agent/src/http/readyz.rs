@@ -34,7 +34,7 @@ pub(super) async fn readyz(
         unready_work: probe.unready_work(),
         has_probe: endpoints.directory.work_policy().is_some_and(|policy| policy.has_readiness)
             || probe.awaits_first_health_check(),
-        is_command_untried: probe.holds_for_all(ElectionHandle::has_untried_work),
+        is_command_untried: probe.is_true_for_all_elections(ElectionHandle::has_untried_work),
         revision: revision.as_ref(),
     });
     Ok(text_response(status_code(reason), probe.message(reason)))
@@ -82,14 +82,14 @@ impl<'a> ReadinessRequest<'a> {
             lease: self.lease(),
             is_able: self.is_able(),
             inert_reason: standbys.find_map(ElectionHandle::inert_reason),
-            has_no_names: self.endpoints.directory.has_no_names(),
+            has_no_election_names: self.endpoints.directory.has_no_election_names(),
             has_several_elections: self.entries.len() > 1,
             is_worker_unhealthy: self.handles().any(|handle| handle.work().is_worker_unhealthy()),
-            has_command_failed: self.holds_for_all(ElectionHandle::has_failed_work),
+            has_command_failed: self.is_true_for_all_elections(ElectionHandle::has_failed_work),
             startup,
         };
         match decide(self.role, &facts) {
-            Reason::Ready if planted::drops_readiness() => Reason::NotInRole(self.role),
+            Reason::Ready if planted::should_inject_readiness_failure() => Reason::NotInRole(self.role),
             reason => reason,
         }
     }
@@ -99,7 +99,7 @@ impl<'a> ReadinessRequest<'a> {
     }
 
     /// Whether `fact` holds for every election of the request. False if there are no elections.
-    fn holds_for_all(&self, fact: fn(&ElectionHandle, Moment) -> bool) -> bool {
+    fn is_true_for_all_elections(&self, fact: fn(&ElectionHandle, Moment) -> bool) -> bool {
         !self.entries.is_empty() && self.handles().all(|handle| fact(handle, self.now))
     }
 

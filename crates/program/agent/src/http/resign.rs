@@ -34,15 +34,15 @@ const COOLDOWN_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::
 /// How long a request waits for the work to stop, before the response says that it is still running.
 const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
 /// Time between two checks whether the lease of a candidate that is stuck in ending its leadership has expired.
-const STUCK_POLL_INTERVAL: Duration = Duration::from_millis(100);
+const STUCK_WORK_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The timeout for reading the token's file: the file system may hang.
 const TOKEN_READ_TIMEOUT: Duration = Duration::from_secs(5);
 const REFUSAL_LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// The prefix of a token in the `Authorization` header.
 const BEARER: &[u8] = b"Bearer ";
-pub(super) const BROWSER_REFUSAL: &str =
+pub(super) const BROWSER_REFUSAL_MESSAGE: &str =
     "requests of browsers are refused, because any web page could send them";
-pub(super) const PROXY_REFUSAL: &str =
+pub(super) const PROXY_REFUSAL_MESSAGE: &str =
     "a request through a proxy needs the token of http.resignTokenFile; or ask directly";
 /// Headers that show that a proxy forwarded the request.
 const PROXY_HEADERS: [&str; 5] = ["forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
@@ -72,7 +72,7 @@ pub(super) async fn resign(
         return Ok(refused);
     }
     let query = query.as_deref();
-    let cooldown = match cooldown(query) {
+    let cooldown = match parse_cooldown(query) {
         Ok(cooldown) => cooldown,
         Err(message) => return Ok(text_response(StatusCode::BAD_REQUEST, message)),
     };
@@ -134,7 +134,7 @@ fn cancel_cooldown(
 
 /// Parses `forMs`, the time for which this candidate must not campaign. The error is a message for the
 /// client.
-fn cooldown(query: Option<&str>) -> Result<Duration, String> {
+fn parse_cooldown(query: Option<&str>) -> Result<Duration, String> {
     let pairs = || query.into_iter().flat_map(|query| query.split('&')).filter(|pair| !pair.is_empty());
     let times = || pairs().filter_map(|pair| pair.strip_prefix("forMs="));
     let is_known = |pair: &str| pair.starts_with("forMs=") || pair.starts_with("election=");
@@ -169,7 +169,7 @@ async fn wait_for_handover(entry: &ElectionEntry, term: Term) -> HandoverOutcome
     let handle = &entry.handle;
     let expired = async {
         while !handle.work().is_stuck() || handle.term(clock::now().at) == Some(term) {
-            tokio::time::sleep(STUCK_POLL_INTERVAL).await;
+            tokio::time::sleep(STUCK_WORK_POLL_INTERVAL).await;
         }
     };
     tokio::select! {
@@ -241,7 +241,7 @@ pub(super) async fn authorize(
     headers: &HeaderMap,
 ) -> Result<(), &'static str> {
     if headers.contains_key(ORIGIN) {
-        return Err(BROWSER_REFUSAL);
+        return Err(BROWSER_REFUSAL_MESSAGE);
     }
     match (headers.get(AUTHORIZATION), &endpoints.resign_token_file) {
         (Some(given), Some(file)) => {
@@ -257,7 +257,9 @@ pub(super) async fn authorize(
             }
         }
         (Some(_), None) => Err("a token was sent, but http.resignTokenFile is not configured"),
-        (None, _) if PROXY_HEADERS.iter().any(|name| headers.contains_key(*name)) => Err(PROXY_REFUSAL),
+        (None, _) if PROXY_HEADERS.iter().any(|name| headers.contains_key(*name)) => {
+            Err(PROXY_REFUSAL_MESSAGE)
+        }
         (None, _) if is_local_peer(connection.peer) => Ok(()),
         (None, _) => {
             Err("only this host may ask, over loopback, or anyone who has the token of http.resignTokenFile")
@@ -285,7 +287,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_standard_loopback_peers_are_local() {
+    fn only_standard_loopback_addresses_count_as_local_clients() {
         for here in ["127.0.0.1:5", "[::ffff:127.0.0.1]:5", "[::1]:5"] {
             assert!(is_local_peer(Peer::Tcp(here.parse().unwrap())), "{here}");
         }

@@ -13,7 +13,7 @@ pub(super) fn summary(endpoints: &Endpoints, entries: &[Arc<ElectionEntry>], now
     let mut handles = entries.iter().map(|entry| &entry.handle);
     let role = match entries {
         [] => "there are no elections to take part in".to_owned(),
-        [only] => role(&only.handle, now),
+        [only] => describe_role(&only.handle, now),
         _ => match handles.clone().filter(|handle| handle.is_before_soft_deadline(now)).count() {
             0 => format!("standing by in {} elections", entries.len()),
             led => format!("leading {led} of {} elections", entries.len()),
@@ -21,12 +21,12 @@ pub(super) fn summary(endpoints: &Endpoints, entries: &[Arc<ElectionEntry>], now
     };
     // All elections have the same voters, so any one of them can describe the quorum.
     match endpoints.voter_monitor().or_else(|| handles.next()) {
-        Some(handle) => format!("{role}; {}", quorum(handle)),
+        Some(handle) => format!("{role}; {}", describe_quorum(handle)),
         None => role,
     }
 }
 
-fn role(handle: &ElectionHandle, now: Moment) -> String {
+fn describe_role(handle: &ElectionHandle, now: Moment) -> String {
     if let Some(claim) = handle.claim().filter(|claim| claim.holds(now)) {
         let doing = if claim.is_before_soft_deadline(now) { "leading" } else { "stepping down from" };
         return format!("{doing} term {}", claim.term);
@@ -41,7 +41,7 @@ fn role(handle: &ElectionHandle, now: Moment) -> String {
     }
 }
 
-fn quorum(handle: &ElectionHandle) -> String {
+fn describe_quorum(handle: &ElectionHandle) -> String {
     let (responding, all) = handle.voters_responding();
     if handle.has_quorum() {
         format!("quorum: {responding} of {all} voters respond")

@@ -13,7 +13,7 @@ use quorate_http::server::{Connection, Peer};
 use quorate_runtime::{Leader, Tenure};
 use quorate_steering::{
     AwaitedWork, CandidateStatus, ElectionEntry, Succession, SwitchoverError, SwitchoverPlan,
-    SwitchoverRequest, WorkOutcome, gap_before, unready_leader,
+    SwitchoverRequest, WorkOutcome, leaderless_time_before, unready_leader,
 };
 use url::form_urlencoded;
 
@@ -38,10 +38,10 @@ pub(super) async fn switchover(
         return Ok(refused);
     }
     let entry = endpoints.single_election(query.as_deref())?;
-    Ok(switch(&entry, connection.peer, &query.unwrap_or_default()).await)
+    Ok(perform_switchover(&entry, connection.peer, &query.unwrap_or_default()).await)
 }
 
-async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
+async fn perform_switchover(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
     let Some((to, dry_run)) = parse_query(query) else {
         let message = "name the next leader: /switchover?to=IDENTITY, and &dryRun=true to change nothing";
         return text_response(StatusCode::BAD_REQUEST, message);
@@ -61,7 +61,7 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
             let work = if dry_run { WorkOutcome::Ready } else { wait_for_current_work(entry).await };
             return text_response(
                 status_code(work == WorkOutcome::Ready, work),
-                work.qualify(&reported.to_string()),
+                work.append_work_problem(&reported.to_string()),
             );
         }
         Err(refusal) => return text_response(StatusCode::CONFLICT, refusal.to_string()),
@@ -69,11 +69,11 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
     if dry_run {
         return text_response(StatusCode::OK, plan.message());
     }
-    outcome(entry, &plan).await
+    wait_for_outcome_response(entry, &plan).await
 }
 
 /// Waits for the next leader and its work.
-async fn outcome(entry: &ElectionEntry, plan: &SwitchoverPlan) -> Response {
+async fn wait_for_outcome_response(entry: &ElectionEntry, plan: &SwitchoverPlan) -> Response {
     let handle = &entry.handle;
     let message = "the leader still leads: its work has not stopped yet, /verify has promised more time, or the chosen candidate has dropped out";
     let mut response = text_response(StatusCode::ACCEPTED, message);
@@ -91,7 +91,7 @@ async fn outcome(entry: &ElectionEntry, plan: &SwitchoverPlan) -> Response {
         }
         let gap = || {
             let status = handle.snapshot(clock::now());
-            gap_before(&status.history, &status.election, next.term)
+            leaderless_time_before(&status.history, &status.election, next.term)
         };
         poll_until_some(LEADERLESS_GAP_REPORT_TIMEOUT, gap).await;
         let status = handle.snapshot(clock::now());

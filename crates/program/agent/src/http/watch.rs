@@ -55,12 +55,12 @@ pub(super) async fn watch(
         let entry = endpoints.single_election(query.as_deref())?;
         events_of(&entry, is_election_set)
     };
-    let Ok(permit) = endpoints.watchers.try_acquire_owned() else {
+    let Ok(permit) = endpoints.watcher_permits.try_acquire_owned() else {
         let message = "too many clients are watching; try again later".to_owned();
         return Ok(text_response(StatusCode::SERVICE_UNAVAILABLE, message));
     };
     let (sender, receiver) = mpsc::channel(EVENT_QUEUE_CAPACITY);
-    tokio::spawn(forward(events, sender, connection.end.clone(), endpoints.closing, permit));
+    tokio::spawn(forward_events(events, sender, connection.close_token.clone(), endpoints.closing, permit));
     let events = stream::unfold(receiver, async |mut receiver| {
         let event = receiver.recv().await?;
         Some((Ok::<_, Infallible>(event), receiver))
@@ -87,7 +87,7 @@ fn events_of(entry: &ElectionEntry, is_election_set: bool) -> BoxStream<'static,
 
 /// Forwards events until the watcher leaves, falls behind or the server closes. Disconnects a watcher that
 /// falls behind.
-async fn forward(
+async fn forward_events(
     mut events: BoxStream<'static, NamedEvent>,
     watcher: mpsc::Sender<Event>,
     disconnect: CancellationToken,
@@ -105,7 +105,7 @@ async fn forward(
         let Some((election, next)) = next else { return disconnect.cancel() };
         // Wait for room in the queue. A full queue need not mean a slow watcher, because thousands of
         // elections may have an event at once.
-        if watcher.send_timeout(event(election.as_deref(), &next), STALL_TIMEOUT).await.is_err() {
+        if watcher.send_timeout(sse_event(election.as_deref(), &next), STALL_TIMEOUT).await.is_err() {
             return disconnect.cancel();
         }
     }
@@ -119,7 +119,7 @@ struct EventPayload<'a> {
     events: &'a ElectionEvent,
 }
 
-fn event(election: Option<&str>, events: &ElectionEvent) -> Event {
+fn sse_event(election: Option<&str>, events: &ElectionEvent) -> Event {
     let data = serde_json::to_string(&EventPayload { election, events }).unwrap_or_default();
     Event::default().event(events.kind.word()).id(events.id.to_string()).data(data)
 }

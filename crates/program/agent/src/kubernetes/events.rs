@@ -30,25 +30,25 @@ use super::server::RequestError;
 /// The maximum attempts to write an Event. With a backoff that doubles up to 10 s, these take a minute and a
 /// half.
 const MAX_ATTEMPTS: usize = 12;
-const SUMMARY_INTERVAL: Duration = Duration::from_secs(10);
+const SUPPRESSED_SUMMARY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Writes queued Events until `end` is cancelled, then makes one attempt for each remaining Event.
+/// Writes queued Events until `shutdown` is cancelled, then makes one attempt for each remaining Event.
 pub(super) async fn write_events(
     context: &PublisherContext,
     mut recorded: mpsc::Receiver<RecordedEvent>,
     mut revision: watch::Receiver<Option<RevisionStatus>>,
-    end: &CancellationToken,
+    shutdown: &CancellationToken,
 ) {
     let mut standing = RevisionStanding::Pending;
     let error_tracker =
         ErrorTracker::new(PublisherName::Events, context.election.clone(), context.server.metrics_sink());
-    let mut writer = EventWriter { context, error_tracker, end, last_name_suffix: 0 };
-    let mut summaries = tokio::time::interval(SUMMARY_INTERVAL);
+    let mut writer = EventWriter { context, error_tracker, shutdown, last_name_suffix: 0 };
+    let mut summaries = tokio::time::interval(SUPPRESSED_SUMMARY_INTERVAL);
     summaries.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             biased;
-            () = end.cancelled() => break,
+            () = shutdown.cancelled() => break,
             Some(event) = recorded.recv() => writer.deliver(&event).await,
             Ok(()) = revision.changed() => {
                 let status = revision.borrow_and_update().clone().filter(|status| status.standing != standing);
@@ -75,7 +75,7 @@ fn is_panic_injected() -> bool {
 struct EventWriter<'a> {
     context: &'a PublisherContext,
     error_tracker: ErrorTracker,
-    end: &'a CancellationToken,
+    shutdown: &'a CancellationToken,
     /// The number in the name of the last Event.
     last_name_suffix: i128,
 }
@@ -83,7 +83,7 @@ struct EventWriter<'a> {
 impl EventWriter<'_> {
     async fn deliver(&mut self, recorded: &RecordedEvent) {
         assert!(!is_panic_injected(), "a planted bug");
-        let event = self.event(recorded);
+        let event = self.build_event(recorded);
         let mut backoff = JitteredBackoff::default();
         for _ in 0..MAX_ATTEMPTS {
             let error = match self.create(&event).await {
@@ -93,7 +93,7 @@ impl EventWriter<'_> {
             self.error_tracker.failed(&error);
             tokio::select! {
                 biased;
-                () = self.end.cancelled() => break,
+                () = self.shutdown.cancelled() => break,
                 () = tokio::time::sleep(backoff.next(error.wait)) => {}
             }
         }
@@ -115,7 +115,7 @@ impl EventWriter<'_> {
         }
     }
 
-    fn event(&mut self, RecordedEvent { at, election, event }: &RecordedEvent) -> Event {
+    fn build_event(&mut self, RecordedEvent { at, election, event }: &RecordedEvent) -> Event {
         let pod = &self.context.pod;
         // Keep names unique even if two Events have the same timestamp.
         self.last_name_suffix = at.as_nanosecond().max(self.last_name_suffix + 1);

@@ -133,7 +133,7 @@ pub(super) async fn wait_until_attempted(results: &mut ReconcileResults, goal: D
 /// publish it. Routing is more urgent, and two concurrent writes to one pod would conflict. A withdrawal is
 /// forwarded at once, because a resigning leader waits only briefly for it. The routing publishers follow `desired_routing`,
 /// and are not awaited while the work is not ready.
-pub(super) async fn forward_after_routing(
+pub(super) async fn forward_state_after_routing_publishers(
     mut routing_results: Vec<ReconcileResults>,
     mut desired_routing: watch::Receiver<DesiredState>,
     mut desired: watch::Receiver<DesiredState>,
@@ -187,7 +187,7 @@ pub(super) struct ErrorTracker {
     election: String,
     metrics_sink: Arc<dyn MetricsSink>,
     /// The kind of the failure that was logged last, until a request succeeds.
-    logged: Option<PublisherErrorKind>,
+    last_logged_kind: Option<PublisherErrorKind>,
 }
 
 impl ErrorTracker {
@@ -196,11 +196,11 @@ impl ErrorTracker {
         election: String,
         metrics_sink: Arc<dyn MetricsSink>,
     ) -> Self {
-        Self { publisher, election, metrics_sink, logged: None }
+        Self { publisher, election, metrics_sink, last_logged_kind: None }
     }
 
     pub(super) fn succeeded(&mut self) {
-        if self.logged.take().is_none() {
+        if self.last_logged_kind.take().is_none() {
             return;
         }
         self.metrics_sink
@@ -212,7 +212,7 @@ impl ErrorTracker {
     pub(super) fn failed(&mut self, error: &RequestError) {
         self.metrics_sink
             .record(MetricEvent::PublisherFailed { publisher: self.publisher, kind: error.kind });
-        if self.logged.replace(error.kind) == Some(error.kind) {
+        if self.last_logged_kind.replace(error.kind) == Some(error.kind) {
             return;
         }
         self.metrics_sink
@@ -271,7 +271,7 @@ mod tests {
             forwarded.wait_for(|state| *state == DesiredState::NotLeader(Some(5))).await.unwrap();
         };
         tokio::select! {
-            () = forward_after_routing(vec![results], desired.clone(), desired, informational) => {}
+            () = forward_state_after_routing_publishers(vec![results], desired.clone(), desired, informational) => {}
             () = test => return,
         }
         panic!("it ends only with anyone who wants something");

@@ -36,7 +36,7 @@ impl LeasePublisher {
     /// Builds a Kubernetes Lease without a holder. `acquireTime` is set so that the write usually conflicts if
     /// another program has just created a Lease of this name as its own lock. A lock that names a holder is
     /// recognised as foreign.
-    fn lease(&self) -> Lease {
+    fn lease_without_holder(&self) -> Lease {
         let metadata = ObjectMeta {
             name: Some(self.name.clone()),
             namespace: Some(self.context.pod.namespace.clone()),
@@ -74,7 +74,7 @@ impl LeasePublisher {
             renew_time: now,
             ..LeaseSpec::default()
         };
-        let mut lease = self.lease();
+        let mut lease = self.lease_without_holder();
         lease.metadata.resource_version.clone_from(&observed.metadata.resource_version);
         lease.metadata.annotations = Some(annotations(&self.context, term));
         // Make the leader's pod the owner, so that Kubernetes deletes the Lease with that pod unless a new leader
@@ -97,7 +97,7 @@ impl Publisher for LeasePublisher {
         }
         let cached = self.observed.take();
         let object = (&*self.context, PublisherName::LeaseMirror, self.name.as_str());
-        let blank = || self.lease();
+        let blank = || self.lease_without_holder();
         let needed_update = |observed: &Lease| self.needed_update(observed, desired);
         self.observed = publish(object, cached, desired, blank, needed_update).await?;
         Ok(())

@@ -21,7 +21,7 @@ use super::follow::{DesiredState, Publisher};
 use super::object::{MIN_RESYNC_INTERVAL, map_value, newer_term_error, read_modify_write, term_of};
 use super::server::RequestError;
 
-const LEADER: &str = "leader";
+const LEADER_LABEL_VALUE: &str = "leader";
 const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 /// The leader's deletion cost: more than the 0 of a pod without the annotation, and less than any value that
 /// a person chooses.
@@ -31,7 +31,7 @@ const LEADER_DELETION_COST: &str = "1";
 const MAX_LIST_REFUSALS: u32 = 3;
 
 /// A pod without its spec and status.
-type Meta = PartialObjectMeta<Pod>;
+type PodMetadata = PartialObjectMeta<Pod>;
 
 enum PodField {
     Label { key: String, term_key: String, election_key: String },
@@ -43,7 +43,7 @@ pub(super) struct PodPublisher {
     kind: PodField,
     observed: Option<ObjectMeta>,
     /// The number of consecutive refusals to list pods.
-    refusals: u32,
+    list_refusals: u32,
     /// Whether this candidate holds the lease, even if its work is not ready. Set only for the label
     /// publisher.
     lease: Option<watch::Receiver<DesiredState>>,
@@ -58,11 +58,11 @@ impl PodPublisher {
         let term_key = format!("{key}-term");
         let election_key = format!("{key}-election");
         let kind = PodField::Label { key, term_key, election_key };
-        Self { context, kind, observed: None, refusals: 0, lease: Some(lease) }
+        Self { context, kind, observed: None, list_refusals: 0, lease: Some(lease) }
     }
 
     pub(super) fn deletion_cost(context: Rc<PublisherContext>) -> Self {
-        Self { context, kind: PodField::DeletionCost, observed: None, refusals: 0, lease: None }
+        Self { context, kind: PodField::DeletionCost, observed: None, list_refusals: 0, lease: None }
     }
 
     async fn read(&self) -> Result<ObjectMeta, RequestError> {
@@ -83,7 +83,7 @@ impl PodPublisher {
         change["resourceVersion"] = json!(observed.resource_version);
         let patch = Patch::Merge(json!({"metadata": change}));
         let write = async |client| {
-            let pods = Api::<Meta>::namespaced(client, &pod.namespace);
+            let pods = Api::<PodMetadata>::namespaced(client, &pod.namespace);
             pods.patch_status(name, &PatchParams::default(), &patch).await
         };
         Ok(server.send_write(self.publisher_name(), write).await?.metadata)
@@ -107,7 +107,7 @@ impl PodPublisher {
     async fn remove_stale_labels(&self, term: Term) -> Result<(), RequestError> {
         let PodField::Label { key, term_key, election_key } = &self.kind else { return Ok(()) };
         let PublisherContext { server, pod, election, recorder, .. } = &*self.context;
-        let selector = ListParams::default().labels(&format!("{key}={LEADER}"));
+        let selector = ListParams::default().labels(&format!("{key}={LEADER_LABEL_VALUE}"));
         let list =
             async |client| Api::<Pod>::namespaced(client, &pod.namespace).list_metadata(&selector).await;
         for other in server.send_request(list).await?.items {
@@ -162,11 +162,11 @@ impl Publisher for PodPublisher {
             DesiredState::NotLeader(_) => Ok(()),
         };
         match &repaired {
-            Ok(()) if matches!(desired, DesiredState::Leader(_)) => self.refusals = 0,
+            Ok(()) if matches!(desired, DesiredState::Leader(_)) => self.list_refusals = 0,
             Ok(()) => {}
             Err(error) if error.kind == PublisherErrorKind::Forbidden => {
-                self.refusals = (self.refusals + 1).min(MAX_LIST_REFUSALS);
-                if self.refusals < MAX_LIST_REFUSALS {
+                self.list_refusals = (self.list_refusals + 1).min(MAX_LIST_REFUSALS);
+                if self.list_refusals < MAX_LIST_REFUSALS {
                     return repaired;
                 }
             }
@@ -203,7 +203,7 @@ impl PodField {
                 DesiredState::Leader(_) | DesiredState::NotLeader(_) => None,
             });
         };
-        let is_set = map_value(observed.labels.as_ref(), key) == Some(LEADER);
+        let is_set = map_value(observed.labels.as_ref(), key) == Some(LEADER_LABEL_VALUE);
         let annotated_election = map_value(observed.annotations.as_ref(), election_key);
         if is_set && annotated_election.is_some_and(|annotated_election| annotated_election != election) {
             let annotated_election = annotated_election.unwrap_or_default();
@@ -217,7 +217,7 @@ impl PodField {
             DesiredState::Leader(term) => match newest {
                 Some(newer) if newer > term => Err(newer_term_error("this pod", newer, term)),
                 Some(same) if same == term && is_set => Ok(None),
-                Some(_) | None => Ok(Some(json!({"labels": {key: LEADER},
+                Some(_) | None => Ok(Some(json!({"labels": {key: LEADER_LABEL_VALUE},
                     "annotations": {term_key: term.to_string(), election_key: election}}))),
             },
             DesiredState::NotLeader(None) => Ok(is_set.then(|| json!({"labels": {key: null}}))),

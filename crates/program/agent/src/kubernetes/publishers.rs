@@ -13,8 +13,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::PublisherContext;
 use super::follow::{
-    DesiredState, Publisher, ReconcileResults, forward_after_routing, run_publisher, wait_until_attempted,
-    wait_until_in_sync,
+    DesiredState, Publisher, ReconcileResults, forward_state_after_routing_publishers, run_publisher,
+    wait_until_attempted, wait_until_in_sync,
 };
 use super::mirror::LeasePublisher;
 use super::pod::PodPublisher;
@@ -70,7 +70,7 @@ impl Publishers {
         tasks.extend(label.map(|label| self.add_publisher(label, self.desired_routing.subscribe())));
         tasks.extend(slices.map(|slices| self.add_publisher(slices, self.desired_routing.subscribe())));
         tasks.push(
-            forward_after_routing(
+            forward_state_after_routing_publishers(
                 self.results.clone(),
                 self.desired_routing.subscribe(),
                 self.desired.subscribe(),
@@ -125,7 +125,7 @@ impl Publishers {
                     Some(GateCommand::Close(_, done)) => {
                         open = None;
                         self.set_desired(DesiredState::NotLeader(last), DesiredState::NotLeader(last));
-                        self.acknowledge(done);
+                        self.confirm_when_in_sync(done);
                     }
                 },
                 _ = deadline_changes.changed() => {}
@@ -152,7 +152,7 @@ impl Publishers {
 
     /// Signals `done` once every object matches the current desired state, unless the receiver is dropped
     /// first.
-    fn acknowledge(&self, mut done: oneshot::Sender<()>) {
+    fn confirm_when_in_sync(&self, mut done: oneshot::Sender<()>) {
         let results = self.results.clone();
         let desired = *self.desired.borrow();
         spawn_local(async move {

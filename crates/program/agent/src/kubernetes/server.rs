@@ -171,7 +171,8 @@ impl ApiClient {
 async fn connect(retry_after: RetryAfter) -> ConnectResult {
     let config = api_server::config().await?;
     let reads_token = config.auth_info.token_file.is_some();
-    let builder = ClientBuilder::try_from(config).map_err(|error| api_server::unreadable(&error))?;
+    let builder =
+        ClientBuilder::try_from(config).map_err(|error| api_server::unreadable_config_error(&error))?;
     let retry_after_layer = MapResponseLayer::new(move |response| {
         retry_after.record(&response);
         response

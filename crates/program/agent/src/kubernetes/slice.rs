@@ -22,7 +22,7 @@ use super::object::{
 };
 use super::server::RequestError;
 
-const SERVICE_NAME: &str = "kubernetes.io/service-name";
+const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
 const MANAGED_BY: (&str, &str) = ("endpointslice.kubernetes.io/managed-by", "quorate.dev");
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,13 +99,14 @@ impl EndpointSlicePublisher {
         let needed_update =
             |observed: &EndpointSlice| self.needed_update(&name, family, ports, observed, desired);
         self.observed[family as usize] =
-            publish(object, cached, desired, || self.slice(&name, family), needed_update).await?;
+            publish(object, cached, desired, || self.empty_endpoint_slice(&name, family), needed_update)
+                .await?;
         Ok(())
     }
 
     /// A slice without endpoints.
-    fn slice(&self, name: &str, family: IpFamily) -> EndpointSlice {
-        let labels = [(SERVICE_NAME, self.service.as_str()), MANAGED_BY];
+    fn empty_endpoint_slice(&self, name: &str, family: IpFamily) -> EndpointSlice {
+        let labels = [(SERVICE_NAME_LABEL, self.service.as_str()), MANAGED_BY];
         let metadata = ObjectMeta {
             name: Some(name.to_owned()),
             namespace: Some(self.context.pod.namespace.clone()),
@@ -146,11 +147,11 @@ impl EndpointSlicePublisher {
             && observed.endpoints == endpoints
             && observed.ports.as_deref().unwrap_or_default() == ports
             && observed.metadata.owner_references == self.owner
-            && map_value(observed.metadata.labels.as_ref(), SERVICE_NAME) == Some(&self.service);
+            && map_value(observed.metadata.labels.as_ref(), SERVICE_NAME_LABEL) == Some(&self.service);
         if is_up_to_date {
             return Ok(None);
         }
-        let mut slice = self.slice(name, family);
+        let mut slice = self.empty_endpoint_slice(name, family);
         slice.metadata.resource_version.clone_from(&observed.metadata.resource_version);
         slice.metadata.annotations = Some(annotations(&self.context, term));
         slice.metadata.owner_references.clone_from(&self.owner);

@@ -57,11 +57,11 @@ pub(super) fn draw(frame: &mut Frame, model: &Model, now: Duration, palette: Pal
     frame.render_widget(Paragraph::new(lines).style(palette.headline(tone)), head);
 
     let info = "real processes; the bar shows how much validity is left";
-    section(frame, candidates, "Candidates", info, rows::candidates(model, now, palette), palette);
+    draw_section(frame, candidates, "Candidates", info, rows::candidate_rows(model, now, palette), palette);
     let info = format!("independent {} servers; {QUORUM} of {} decide", model.server, VOTERS.len());
-    section(frame, voters, "Voters", &info, rows::voters(model, now, palette), palette);
+    draw_section(frame, voters, "Voters", &info, rows::voter_rows(model, now, palette), palette);
     let lines = log_lines(model, log, palette);
-    section(frame, log, "What happened", "and why; seconds since the beginning", lines, palette);
+    draw_section(frame, log, "What happened", "and why; seconds since the beginning", lines, palette);
     footer::draw(frame, footer, model, palette);
 }
 
@@ -85,7 +85,7 @@ fn draw_title(frame: &mut Frame, area: Rect, model: &Model, now: Duration, palet
 }
 
 /// Draws a section: a horizontal rule with a title, and lines below it.
-fn section(frame: &mut Frame, area: Rect, name: &str, info: &str, lines: Vec<Line>, palette: Palette) {
+fn draw_section(frame: &mut Frame, area: Rect, name: &str, info: &str, lines: Vec<Line>, palette: Palette) {
     let title = Line::from(vec![
         Span::styled(format!(" {name} "), bold()),
         Span::styled(format!("· {info} "), palette.faint()),

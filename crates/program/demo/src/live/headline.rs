@@ -24,7 +24,7 @@ pub(super) fn headline(model: &Model, now: Duration) -> (Tone, String) {
 fn leader_headline(model: &Model, name: &str) -> (Tone, String) {
     let up = model.voters_up();
     let all = VOTERS.len();
-    let renewed = format_duration(model.times.renew);
+    let renewed = format_duration(model.times.renew_interval);
     match up {
         QUORUM => (
             Tone::Good,

@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn initial_or_digit_selects_process() {
+    fn first_letter_or_digit_key_selects_process() {
         for (n, name) in CANDIDATE_NAMES.iter().enumerate() {
             assert_eq!(name.chars().next().and_then(typed), Some(KeyCommand::Select(Actor::Candidate(n))));
         }

@@ -14,7 +14,7 @@ use super::facts::{
 use crate::ask::LeaderzResponse;
 use crate::cluster::{CANDIDATE_NAMES, VOTERS};
 use crate::leadership_log::{LeadershipLog, ObservedTerm, Sample};
-use crate::times::Times;
+use crate::times::DemoTiming;
 
 /// How many entries of the log are kept: more than fit on any screen.
 const MAX_LOG_ENTRIES: usize = 200;
@@ -94,7 +94,7 @@ struct LeadershipLoss {
 pub(super) struct Model {
     /// The voters' product and version, such as `Redis 7.0.15`.
     pub(super) server: String,
-    pub(super) times: Times,
+    pub(super) times: DemoTiming,
     /// When the candidates were started.
     pub(super) begun: Duration,
     pub(super) candidates: [Candidate; CANDIDATE_NAMES.len()],
@@ -112,7 +112,7 @@ pub(super) struct Model {
 
 impl Model {
     /// The initial state: all voters run, and the candidates start once the user leaves the first page.
-    pub(super) fn new(server: String, times: Times) -> Self {
+    pub(super) fn new(server: String, times: DemoTiming) -> Self {
         let candidate = Candidate { state: ProcessState::Starting, status: None, until: None };
         let voter = Voter { state: ProcessState::Up, snapshot: None, pending_rejoin: None };
         Self {

@@ -7,7 +7,7 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use anyhow::Context;
-use quorate_local_redis::{Control, LocalError};
+use quorate_local_redis::{ControlConnection, LocalServerError};
 use quorate_proto::observer_wait;
 
 use super::facts::{DemoEvent, DemoEventKind, VoterSnapshot, VoterStanding, WatchEvent};
@@ -61,7 +61,8 @@ pub(super) fn poll_voter(
     let mut connection = None;
     let events = events.clone();
     Poller::start(VOTER_INTERVAL, move || {
-        let mut control = connection.take().or_else(|| Control::open(&socket, REQUEST_TIMEOUT).ok());
+        let mut control =
+            connection.take().or_else(|| ControlConnection::open(&socket, REQUEST_TIMEOUT).ok());
         let snapshot = control.as_mut().and_then(|control| read_snapshot(control).ok());
         connection = if snapshot.is_some() { control } else { None };
         send(&events, DemoEventKind::VoterSnapshot(voter, snapshot));
@@ -96,7 +97,7 @@ fn forward_watch_events(candidate: usize, reader: impl BufRead, events: &Sender<
     }
 }
 
-fn read_snapshot(control: &mut Control) -> Result<VoterSnapshot, LocalError> {
+fn read_snapshot(control: &mut ControlConnection) -> Result<VoterSnapshot, LocalServerError> {
     let memory = control.send_request(&[
         "HMGET",
         MEMORY_KEY,
@@ -107,12 +108,12 @@ fn read_snapshot(control: &mut Control) -> Result<VoterSnapshot, LocalError> {
         RECORD_FIELD,
     ])?;
     let left = control.send_request(&["PTTL", LEASE_KEY])?;
-    Ok(snapshot(&memory, &left, now()))
+    Ok(parse_snapshot(&memory, &left, now()))
 }
 
 /// Parses the fields of the hash in which a voter stores its data, one per line, and the lease key's TTL in ms,
 /// which is negative if there is no key.
-fn snapshot(memory: &str, left_ms: &str, now: Duration) -> VoterSnapshot {
+fn parse_snapshot(memory: &str, left_ms: &str, now: Duration) -> VoterSnapshot {
     let mut fields = memory.split('\n');
     let mut next = || fields.next().unwrap_or_default();
     let instance = next();
@@ -150,7 +151,7 @@ mod tests {
     #[test]
     fn snapshot_has_lease_holder_and_expiry() {
         let memory = "x 1 y\n5\n0\n3000\n4 0 1767323045678 3000 quorate:00ff {\"identity\":\"ann\"}";
-        let seen = snapshot(memory, "2500", NOW);
+        let seen = parse_snapshot(memory, "2500", NOW);
         assert_eq!((seen.standing, seen.term), (VoterStanding::Member, Some(1_767_323_045_678)));
         assert_eq!((seen.holder.as_deref(), seen.is_released), (Some("ann"), false));
         assert_eq!(seen.lease_until, Some(NOW + Duration::from_millis(2_500)));
@@ -158,12 +159,12 @@ mod tests {
 
     #[test]
     fn emptied_voter_is_joining_until_data_is_old_enough() {
-        let standing = |memory| snapshot(memory, "-2", NOW).standing;
+        let standing = |memory| parse_snapshot(memory, "-2", NOW).standing;
         assert_eq!(standing("\n\n\n\n"), VoterStanding::Empty);
         assert_eq!(standing("z\n\n9000\n3000\n"), VoterStanding::Joining, "no floor");
         assert_eq!(standing("z\n5\n3000\n3000\n"), VoterStanding::Joining, "younger than O");
         assert_eq!(standing("z\n5\n3032\n3000\n"), VoterStanding::Member);
-        let free = snapshot("z\n5\n3032\n3000\n", "-2", NOW);
+        let free = parse_snapshot("z\n5\n3032\n3000\n", "-2", NOW);
         assert_eq!((free.holder, free.lease_until), (None, None));
     }
 

@@ -74,7 +74,7 @@ fn serve(
             Err(RecvTimeoutError::Disconnected) => return Ok(()),
         }
         for candidate in 0..CANDIDATE_NAMES.len() {
-            if let Some(status) = cluster.take_exit(candidate) {
+            if let Some(status) = cluster.take_exit_status(candidate) {
                 events.send(DemoEvent {
                     at: now(),
                     what: DemoEventKind::Exited(candidate, describe_exit(status)),

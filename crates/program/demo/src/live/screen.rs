@@ -1,7 +1,7 @@
 //! The terminal: taken over when the demo begins, and restored however the demo ends.
 //!
 //! A return or an error drops the [`Screen`]. A panic runs the hook that ratatui installs. A first signal
-//! lets the demo return, a second one calls [`restore`] before it ends the process.
+//! lets the demo return, a second one calls [`restore_terminal`] before it ends the process.
 
 use std::io::{self, stdout};
 use std::iter::once;
@@ -23,7 +23,7 @@ static IS_TERMINAL_TAKEN_OVER: AtomicBool = AtomicBool::new(false);
 
 #[derive(Debug)]
 pub(super) struct Screen {
-    /// Never dropped: [`restore`] does the same cleanup, and does not panic if the terminal is gone.
+    /// Never dropped: [`restore_terminal`] does the same cleanup, and does not panic if the terminal is gone.
     terminal: ManuallyDrop<DefaultTerminal>,
     keys: Receiver<KeyEvent>,
 }
@@ -34,7 +34,7 @@ impl Screen {
     /// There is no terminal; its state is unchanged.
     pub(super) fn enter() -> io::Result<Self> {
         IS_TERMINAL_TAKEN_OVER.store(true, Ordering::SeqCst);
-        let terminal = ratatui::try_init().inspect_err(|_| restore())?;
+        let terminal = ratatui::try_init().inspect_err(|_| restore_terminal())?;
         let (sender, keys) = sync_channel(MAX_KEYS_PER_FRAME);
         let screen = Self { terminal: ManuallyDrop::new(terminal), keys };
         std::thread::Builder::new().name("demo-keys".to_owned()).spawn(move || read_keys(&sender))?;
@@ -64,7 +64,7 @@ impl Screen {
 
 impl Drop for Screen {
     fn drop(&mut self) {
-        restore();
+        restore_terminal();
     }
 }
 
@@ -81,7 +81,7 @@ fn read_keys(sender: &SyncSender<KeyEvent>) {
 }
 
 /// Restores the terminal, if the demo has taken it over.
-pub(super) fn restore() {
+pub(super) fn restore_terminal() {
     if IS_TERMINAL_TAKEN_OVER.swap(false, Ordering::SeqCst) {
         // Restoring fails only if the terminal is gone.
         let _ = ratatui::try_restore();

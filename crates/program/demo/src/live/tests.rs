@@ -18,7 +18,7 @@ use super::facts::{
 };
 use super::model::{KeyOutcome, Model};
 use crate::cluster::{CANDIDATE_NAMES, VOTERS};
-use crate::times::Times;
+use crate::times::DemoTiming;
 
 const TERM: Term = 1_767_323_045_678;
 const ANN: usize = 0;
@@ -34,7 +34,7 @@ struct ModelFixture {
 impl ModelFixture {
     /// The first page is shown.
     fn new() -> Self {
-        let model = Model::new("Redis 7.0.15".to_owned(), Times::derived());
+        let model = Model::new("Redis 7.0.15".to_owned(), DemoTiming::derived());
         Self { model, now: Duration::from_secs(1_000) }
     }
 

@@ -17,12 +17,12 @@ pub(super) fn bypasses_proxy(host: &str, port: u16, no_proxy: &str) -> bool {
     no_proxy.split(',').map(|rule| rule.trim().to_ascii_lowercase()).any(|rule| match (rule.as_str(), ip) {
         ("", _) => false,
         ("*", _) => true,
-        (rule, Some(ip)) => covers_address(rule, ip, port),
-        (rule, None) => covers_name(rule, &host, port),
+        (rule, Some(ip)) => rule_matches_ip(rule, ip, port),
+        (rule, None) => rule_matches_host(rule, &host, port),
     })
 }
 
-fn covers_name(rule: &str, host: &str, port: u16) -> bool {
+fn rule_matches_host(rule: &str, host: &str, port: u16) -> bool {
     let (name, rule_port) = match rule.rsplit_once(':') {
         Some((name, digits)) => (name, digits.parse().ok()),
         None => (rule, Some(port)),
@@ -38,7 +38,7 @@ fn covers_name(rule: &str, host: &str, port: u16) -> bool {
 
 /// Whether a `NO_PROXY` rule matches `ip`. The rule is an address with an optional port, or a range such as
 /// `10.0.0.0/8`.
-fn covers_address(rule: &str, ip: IpAddr, port: u16) -> bool {
+fn rule_matches_ip(rule: &str, ip: IpAddr, port: u16) -> bool {
     if let Some((network, length)) = rule.split_once('/') {
         let (Ok(network), Ok(length)) = (network.parse::<IpAddr>(), length.parse::<u32>()) else {
             return false;

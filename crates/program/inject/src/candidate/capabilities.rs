@@ -11,28 +11,29 @@ use crate::Report;
 use crate::fields::{self, Object, items};
 use crate::record::InjectionRecord;
 
-const KILL: &str = "KILL";
+const KILL_CAPABILITY: &str = "KILL";
 /// Setuid programs with which a non-root process changes its user.
 const SETUID_PROGRAMS: [&str; 3] = ["sudo", "su", "doas"];
 
 /// The pod spec and the container's `securityContext`, which together determine the container's privileges.
 struct Privileges<'a> {
     pod: &'a Value,
-    context: &'a Value,
+    security_context: &'a Value,
 }
 
 impl Privileges<'_> {
     /// Whether the container runs as root, or `None` if that depends on the image.
     fn is_root(&self) -> Option<bool> {
-        let contexts = [self.context, &self.pod["securityContext"]];
-        let user = contexts.iter().find_map(|context| context["runAsUser"].as_u64());
-        let is_non_root = contexts.iter().find_map(|context| context["runAsNonRoot"].as_bool());
+        let contexts = [self.security_context, &self.pod["securityContext"]];
+        let user = contexts.iter().find_map(|security_context| security_context["runAsUser"].as_u64());
+        let is_non_root =
+            contexts.iter().find_map(|security_context| security_context["runAsNonRoot"].as_bool());
         user.map(|user| user == 0).or((is_non_root == Some(true)).then_some(false))
     }
 
     /// Whether `add` or `drop` has a capability, in a spelling that all runtimes accept.
     fn lists_capability(&self, list: &str, name: &str) -> bool {
-        let mut listed = items(&self.context["capabilities"][list]).iter().filter_map(Value::as_str);
+        let mut listed = items(&self.security_context["capabilities"][list]).iter().filter_map(Value::as_str);
         listed.any(|listed| listed.eq_ignore_ascii_case(name))
     }
 
@@ -48,15 +49,15 @@ impl Privileges<'_> {
     /// Whether the container may have `SETUID`, which runtimes grant by default, like `KILL`. A name in
     /// `drop` overrides `add`, and `add` overrides `ALL` in `drop`.
     fn may_have_setuid(&self) -> bool {
-        self.context["privileged"] == true
+        self.security_context["privileged"] == true
             || !self.lists_capability("drop", "SETUID")
                 && (self.adds_setuid() || !self.lists_capability("drop", "ALL"))
     }
 
-    fn has_kill(&self) -> bool {
-        self.context["privileged"] == true
-            || !self.may_list_capability("drop", KILL)
-                && (self.lists_capability("add", KILL) || !self.lists_capability("drop", "ALL"))
+    fn has_kill_capability(&self) -> bool {
+        self.security_context["privileged"] == true
+            || !self.may_list_capability("drop", KILL_CAPABILITY)
+                && (self.lists_capability("add", KILL_CAPABILITY) || !self.lists_capability("drop", "ALL"))
     }
 }
 
@@ -70,7 +71,7 @@ pub(super) fn allow_signals(
     report: &mut Report,
 ) {
     let PodParts { pod, work, settings, .. } = parts;
-    let privileges = Privileges { pod, context: &work["securityContext"] };
+    let privileges = Privileges { pod, security_context: &work["securityContext"] };
     if !privileges.may_have_setuid() {
         return;
     }
@@ -84,14 +85,14 @@ pub(super) fn allow_signals(
             "if the work changes its user{how}, it gets no stop signal{danger}: in container {name}, {remedy}"
         )
     };
-    if privileges.is_root() != Some(false) && !privileges.has_kill() {
-        if privileges.may_list_capability("drop", KILL) {
+    if privileges.is_root() != Some(false) && !privileges.has_kill_capability() {
+        if privileges.may_list_capability("drop", KILL_CAPABILITY) {
             // `KILL` stays dropped, because a cluster policy may require the drop.
             report.warn(warning("", "move KILL from securityContext.capabilities.drop to add"));
-        } else if settings.is_at_least_0_2()
+        } else if settings.is_format_at_least_0_2()
             && let Some(added) = added_capabilities(container)
         {
-            added.push(KILL.into());
+            added.push(KILL_CAPABILITY.into());
             record.has_added_kill = true;
             report.change(format!(
                 "container {name} gets the capability KILL, to stop work that changes its user"
@@ -108,7 +109,7 @@ pub(super) fn allow_signals(
         Some(false) => runs_setuid_program || privileges.adds_setuid() || shared.is_some(),
         None => runs_setuid_program,
     };
-    if is_likely && privileges.context["allowPrivilegeEscalation"] != false {
+    if is_likely && privileges.security_context["allowPrivilegeEscalation"] != false {
         report.warn(warning(
             " by sudo or another setuid program, and the candidate is not root",
             "set securityContext.runAsUser to the work's final user, and allowPrivilegeEscalation to false",
@@ -117,9 +118,9 @@ pub(super) fn allow_signals(
 }
 
 /// Undoes [`allow_signals`]. Capabilities that were added since then stay.
-pub(crate) fn remove_kill(container: &mut Object) {
+pub(crate) fn remove_kill_capability(container: &mut Object) {
     if let Some(added) = added_capabilities(container)
-        && let Some(index) = added.iter().rposition(|name| name == KILL)
+        && let Some(index) = added.iter().rposition(|name| name == KILL_CAPABILITY)
     {
         added.remove(index);
     }

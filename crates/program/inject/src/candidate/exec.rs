@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::parts::{PodParts, STATE_DIRECTORY};
-use super::{PROGRAM, capabilities, command, once, options};
+use super::{PROGRAM_PATH, capabilities, command, once, options};
 use crate::fields::{self, Object, items};
 use crate::handlers::{self, Options};
 use crate::record::{self, InjectionRecord};
@@ -16,7 +16,7 @@ const MIN_READY_SECONDS: u64 = 5;
 
 /// Wraps the command of the work's container, and returns the init container that copies the `quorate` binary
 /// into the pod.
-pub(super) fn wrap(
+pub(super) fn wrap_work_container(
     parts: &PodParts,
     container: &mut Object,
     record: &mut InjectionRecord,
@@ -29,7 +29,7 @@ pub(super) fn wrap(
         "container {} runs its command only while it leads (quorate exec)",
         fields::name(work)
     ));
-    let mut derived = if settings.is_at_least_0_2() {
+    let mut derived = if settings.is_format_at_least_0_2() {
         supervision_options(parts, container, record, report)?
     } else {
         let mut derived = health::options(work, settings, "localhost", report);
@@ -43,7 +43,7 @@ pub(super) fn wrap(
         report.change("a pod waits until no other pod runs the command, and exits with the command's code");
     }
     capabilities::allow_signals(parts, &command, container, record, report);
-    let wrapper = [vec![PROGRAM.into(), "exec".into()], options(derived, settings), vec!["--".into()]];
+    let wrapper = [vec![PROGRAM_PATH.into(), "exec".into()], options(derived, settings), vec!["--".into()]];
     container.insert("command".into(), [wrapper.concat(), command].concat().into());
     fields::append(container, "ports", vec![parts.port()])?;
     fields::append(container, "volumeMounts", parts.mounts())?;
@@ -79,12 +79,12 @@ fn supervision_options(
     report: &mut Report,
 ) -> Result<Options, String> {
     let PodParts { workload, work, settings, .. } = parts;
-    let mut derived = probes(parts, report)?;
+    let mut derived = probe_options(parts, report)?;
     if !settings.has_promote_option() {
-        derived.extend(handlers::hooks(work, settings, container, record, report)?);
+        derived.extend(handlers::move_hooks_to_options(work, settings, container, record, report)?);
     }
     if parts.revision().is_some() && settings.converts_probes {
-        derived.extend(other_containers::probes(parts.pod, work, settings, report));
+        derived.extend(other_containers::probe_options(parts.pod, work, settings, report));
     }
     if handlers::has_probe_or_hook(&derived, settings) {
         derived.push(("--probe-host", parts.pod_ip()));
@@ -123,13 +123,13 @@ fn supervision_options(
 
 /// The options that pass the work's probes to the candidate. With `--promote` or a `--health-*` flag, the
 /// probes become a single health check as in version 0.1.0.
-fn probes(parts: &PodParts, report: &mut Report) -> Result<Options, String> {
+fn probe_options(parts: &PodParts, report: &mut Report) -> Result<Options, String> {
     let PodParts { work, settings, .. } = parts;
     let cause = match settings.health_option() {
         Some(flag) => flag,
         None if !settings.converts_probes => "--no-health",
         None if settings.has_promote_option() => "--promote",
-        None => return handlers::probes(work, settings, report),
+        None => return handlers::probe_options(work, settings, report),
     };
     let derived = health::options(work, settings, "localhost", report);
     if derived.is_empty() && settings.health_option().is_some() && !settings.has_health_check() {

@@ -10,14 +10,14 @@ use crate::{Mode, Report, Traffic};
 pub(super) const ENABLE_VARIABLE: &str = "QUORATE_GATES_POD_LABEL_ENABLED";
 const KEY_VARIABLE: &str = "QUORATE_GATES_POD_LABEL_KEY";
 /// The default of `gates.podLabel.key`.
-pub(crate) const DEFAULT_KEY: &str = "quorate.dev/role";
+pub(crate) const DEFAULT_LABEL_KEY: &str = "quorate.dev/role";
 /// The value of the label on the leader's pod.
-pub(crate) const LEADER: &str = "leader";
+pub(crate) const LEADER_LABEL_VALUE: &str = "leader";
 
 const TOKEN_DIRECTORY: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 /// The lifetime of Kubernetes' default tokens. Only tokens with exactly this lifetime are extended for
 /// clients that never reload the file.
-const TOKEN_SECONDS: u32 = 3607;
+const TOKEN_EXPIRATION_SECONDS: u32 = 3607;
 
 /// The token volume and its mount path, unless the candidate's container is certain to get a token. The
 /// manifest does not show whether the `ServiceAccount` disables tokens. Kubernetes skips its own mount if the
@@ -32,7 +32,7 @@ pub(super) fn token_volume(parts: &PodParts) -> Option<(Value, String)> {
     let namespace =
         json!({"path": "namespace", "fieldRef": {"apiVersion": "v1", "fieldPath": "metadata.namespace"}});
     let sources = json!([
-        {"serviceAccountToken": {"path": "token", "expirationSeconds": TOKEN_SECONDS}},
+        {"serviceAccountToken": {"path": "token", "expirationSeconds": TOKEN_EXPIRATION_SECONDS}},
         {"configMap": {"name": "kube-root-ca.crt", "items": file("ca.crt")}},
         {"downwardAPI": {"items": [namespace]}},
         // OpenShift also puts its service CA into this directory, and the work may need that file.
@@ -52,7 +52,7 @@ fn existing_token_volume<'a>(parts: &PodParts<'a>) -> Option<&'a Value> {
 
 /// Saves the key of the leader's pod label in `record`, the description of this injection. Fails if the candidate
 /// would be unable to set the label, or if the label would not identify the leader.
-pub(super) fn record_key(
+pub(super) fn record_label_key(
     parts: &PodParts,
     labels: &Value,
     record: &mut InjectionRecord,
@@ -64,7 +64,7 @@ pub(super) fn record_key(
         items(&parts.work["env"]).iter().find(|own| is_shared && fields::name(own) == variable)
     };
     let key = match own(KEY_VARIABLE).map(|own| own["value"].as_str()) {
-        None => DEFAULT_KEY,
+        None => DEFAULT_LABEL_KEY,
         Some(Some(key)) if !key.is_empty() && !key.contains('$') => key,
         Some(_) => {
             return Err(format!("--traffic leader needs the label's key: give {KEY_VARIABLE} a plain value"));
@@ -79,7 +79,8 @@ pub(super) fn record_key(
              label its pod: remove that mount, or give --readiness leader instead of --traffic leader"
         ));
     }
-    report.change(format!("the leader's pod has the label {key}={LEADER} while its work is ready"));
+    report
+        .change(format!("the leader's pod has the label {key}={LEADER_LABEL_VALUE} while its work is ready"));
     if is_shared && parts.pod["automountServiceAccountToken"] == false && token_volume(parts).is_some() {
         report.warn(format!(
             "despite automountServiceAccountToken: false, container {name} gets a token for the candidate, so the \

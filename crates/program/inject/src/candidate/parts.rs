@@ -4,9 +4,9 @@
 
 use serde_json::{Value, json};
 
-use super::{NAME, agent, leader_label};
+use super::{CONTAINER_AND_PORT_NAME, agent, leader_label};
 use crate::fields::{self, Object, items};
-use crate::termination::{self, DRAIN_VARIABLE};
+use crate::termination::{self, DRAIN_TIMEOUT_VARIABLE};
 use crate::workload::Workload;
 use crate::{Mode, Readiness, Settings, Traffic, Voters, Wrapping};
 
@@ -32,7 +32,7 @@ pub(super) struct PodParts<'a> {
     pub(super) election: String,
 }
 
-fn variable(name: &str, value: &str) -> Value {
+fn env_variable(name: &str, value: &str) -> Value {
     json!({"name": name, "value": value})
 }
 
@@ -76,7 +76,7 @@ impl<'a> PodParts<'a> {
 
     /// The variable for the pod's revision, which trials and the count of churn need.
     fn revision_variable(&self) -> Option<Value> {
-        if !self.settings.has_trials() && self.settings.wrapping <= Wrapping::Version04 {
+        if !self.settings.has_rollout_trials() && self.settings.wrapping <= Wrapping::Version04 {
             return None;
         }
         let label = self.workload.revision_label()?;
@@ -86,7 +86,7 @@ impl<'a> PodParts<'a> {
 
     /// A `$(VARIABLE)` reference that the kubelet expands to the pod's revision, if the workload has trials.
     pub(super) fn revision(&self) -> Option<String> {
-        let variable = self.revision_variable().filter(|_| self.settings.has_trials())?;
+        let variable = self.revision_variable().filter(|_| self.settings.has_rollout_trials())?;
         Some(format!("$({})", fields::name(&variable)))
     }
 
@@ -108,7 +108,8 @@ impl<'a> PodParts<'a> {
     /// The variables that mirror configuration flags in `--options`, because `quorate status` in the
     /// container cannot see the candidate's flags.
     pub(super) fn option_variables(&self) -> impl Iterator<Item = &(String, String)> {
-        let all = if self.settings.is_at_least_0_2() { self.settings.variables.as_slice() } else { &[] };
+        let all =
+            if self.settings.is_format_at_least_0_2() { self.settings.variables.as_slice() } else { &[] };
         // If a flag's value refers to the flag's own variable, that variable must not be overwritten.
         all.iter().filter(|(name, value)| !value.contains(&format!("$({name})")))
     }
@@ -124,7 +125,7 @@ impl<'a> PodParts<'a> {
             // exclusive.
             let conflicting = name.replace("_PASSWORD_ENV", "_PASSWORD_FILE");
             env.retain(|derived| ![name.as_str(), &conflicting].contains(&fields::name(derived)));
-            env.push(variable(name, value));
+            env.push(env_variable(name, value));
         }
         env
     }
@@ -139,30 +140,35 @@ impl<'a> PodParts<'a> {
         let is_agent = self.settings.mode == Mode::Agent;
         env.extend(if is_agent {
             // Any user may open the socket: nobody outside the pod can reach it.
-            [variable(agent::VARIABLE, agent::SOCKET), variable("QUORATE_SOCKET_MODE", "0666")]
+            [
+                env_variable(agent::SOCKET_VARIABLE, agent::SOCKET_PATH),
+                env_variable("QUORATE_SOCKET_MODE", "0666"),
+            ]
         } else {
             let readiness = if is_for_leader { "leader" } else { "candidate" };
-            [variable("QUORATE_ELECTION", &self.election), variable("QUORATE_READINESS", readiness)]
+            [env_variable("QUORATE_ELECTION", &self.election), env_variable("QUORATE_READINESS", readiness)]
         });
-        env.push(variable("QUORATE_HTTP_LISTEN", &format!("[::]:{}", self.port)));
+        env.push(env_variable("QUORATE_HTTP_LISTEN", &format!("[::]:{}", self.port)));
         if is_agent || self.election.contains('{') {
             // Name the set of elections in the metrics. Otherwise all agents and all election ranges would share
             // one default name.
-            env.push(variable("QUORATE_METRICS_SET_NAME", &self.workload.default_election()));
+            env.push(env_variable("QUORATE_METRICS_SET_NAME", &self.workload.default_election()));
         }
         if self.settings.is_election_shared && self.settings.wrapping >= Wrapping::Version03 {
-            env.push(variable(SHARED_ELECTION_VARIABLE, "true"));
+            env.push(env_variable(SHARED_ELECTION_VARIABLE, "true"));
         }
         if self.settings.traffic == Traffic::Leader {
-            env.push(variable(leader_label::ENABLE_VARIABLE, "true"));
+            env.push(env_variable(leader_label::ENABLE_VARIABLE, "true"));
         }
-        env.extend(self.settings.trust_servers.iter().map(|trust| variable("QUORATE_TRUST_SERVERS", trust)));
+        env.extend(
+            self.settings.trust_servers.iter().map(|trust| env_variable("QUORATE_TRUST_SERVERS", trust)),
+        );
         if self.settings.mode != Mode::Sidecar {
             let seconds = termination::drain_seconds(self.pod, self.work, self.settings);
-            env.push(variable(DRAIN_VARIABLE, &format!("{seconds}s")));
+            env.push(env_variable(DRAIN_TIMEOUT_VARIABLE, &format!("{seconds}s")));
         }
         if let Voters::Own(voters) = &self.settings.voters {
-            env.push(variable("QUORATE_VOTERS", &voters.join(",")));
+            env.push(env_variable("QUORATE_VOTERS", &voters.join(",")));
             let files = [
                 ("auth", "QUORATE_AUTH_PASSWORD_FILE", "password"),
                 ("sentinel", "QUORATE_AUTH_SENTINEL_PASSWORD_FILE", "password"),
@@ -170,22 +176,20 @@ impl<'a> PodParts<'a> {
             ];
             let files =
                 files.into_iter().filter(|(purpose, ..)| self.settings.secrets.contains_key(*purpose));
-            env.extend(
-                files.map(|(purpose, name, key)| {
-                    variable(name, &format!("{SECRETS_DIRECTORY}/{purpose}/{key}"))
-                }),
-            );
+            env.extend(files.map(|(purpose, name, key)| {
+                env_variable(name, &format!("{SECRETS_DIRECTORY}/{purpose}/{key}"))
+            }));
         }
         env
     }
 
     /// The variable that gives the worker the address of its sidecar.
-    pub(super) fn address(&self) -> Value {
-        variable("QUORATE_ADDRESS", &format!("127.0.0.1:{}", self.port))
+    pub(super) fn sidecar_address_variable(&self) -> Value {
+        env_variable("QUORATE_ADDRESS", &format!("127.0.0.1:{}", self.port))
     }
 
     pub(super) fn port(&self) -> Value {
-        json!({"name": NAME, "containerPort": self.port, "protocol": "TCP"})
+        json!({"name": CONTAINER_AND_PORT_NAME, "containerPort": self.port, "protocol": "TCP"})
     }
 
     /// The added volumes, each with its mount path in the candidate's container.
@@ -195,7 +199,7 @@ impl<'a> PodParts<'a> {
             all.push((json!({"name": PROGRAM_VOLUME, "emptyDir": {}}), PROGRAM_DIRECTORY.to_owned()));
         }
         if self.settings.mode == Mode::Agent {
-            all.push((memory_volume(agent::VOLUME), agent::DIRECTORY.to_owned()));
+            all.push((memory_volume(agent::SOCKET_VOLUME), agent::SOCKET_DIRECTORY.to_owned()));
         }
         let mut secret = |purpose: &str, source: Value| {
             all.push((
@@ -229,7 +233,7 @@ impl<'a> PodParts<'a> {
     pub(super) fn mounts(&self) -> Vec<Value> {
         let mount = |(volume, path)| {
             let name = fields::name(&volume);
-            json!({"name": name, "mountPath": path, "readOnly": ![agent::VOLUME, STATE_VOLUME].contains(&name)})
+            json!({"name": name, "mountPath": path, "readOnly": ![agent::SOCKET_VOLUME, STATE_VOLUME].contains(&name)})
         };
         self.volumes_with_mount_paths().into_iter().map(mount).collect()
     }
@@ -260,7 +264,7 @@ impl<'a> PodParts<'a> {
             Some(amounts).filter(|amounts| *amounts != json!({}))
         };
         fields::without_nulls(&json!({
-            "name": NAME,
+            "name": CONTAINER_AND_PORT_NAME,
             "image": self.settings.image,
             "imagePullPolicy": self.settings.pull_policy,
             "args": ["install", PROGRAM_DIRECTORY],
@@ -276,7 +280,7 @@ impl<'a> PodParts<'a> {
         let command = if self.settings.mode == Mode::Agent { "agent" } else { "run" };
         let args = [vec![command.into()], options].concat();
         let fields = [
-            ("name", json!(NAME)),
+            ("name", json!(CONTAINER_AND_PORT_NAME)),
             ("image", json!(self.settings.image)),
             ("imagePullPolicy", json!(self.settings.pull_policy)),
             ("restartPolicy", json!("Always")),

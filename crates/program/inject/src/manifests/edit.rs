@@ -36,7 +36,7 @@ impl Editor<'_> {
         let done = match (old, new) {
             _ if old == new => Some(()),
             _ if node.is_flow => {
-                self.edits.push((node.range.clone(), write::flow(new, Some(node))));
+                self.edits.push((node.range.clone(), write::flow_yaml(new, Some(node))));
                 Some(())
             }
             (Value::Object(old), Value::Object(new)) if !new.is_empty() => self.edit_mapping(node, old, new),
@@ -96,7 +96,7 @@ impl Editor<'_> {
         let same_end = old.iter().rev().zip(new.iter().rev()).take_while(|(old, new)| old == new).count();
         let old = &old[..old.len() - same_end];
         let new = &new[..new.len() - same_end];
-        let written = |value, old| format!("- {}", write::block(value, old, column + 2));
+        let written = |value, old| format!("- {}", write::block_yaml(value, old, column + 2));
         for (index, (item, old)) in items_left.iter().zip(old).enumerate() {
             let range = self.dash_offset(item)?..item.range.end;
             match new.get(index) {

@@ -47,27 +47,27 @@ struct Reader<'a> {
     text: &'a str,
     first_line: usize,
     anchors: HashMap<usize, Value>,
-    copied_bytes: usize,
+    alias_expansion_bytes: usize,
 }
 
 /// Parses a document into its root node and its value. Returns `None` if the text has only comments.
 pub(super) fn read(text: &str, first_line: usize) -> Result<Option<(Node, Value)>, Error> {
     let strict = without_lone_dashes(text);
     let events = Parser::new_from_str(&strict);
-    let mut reader = Reader { events, text, first_line, anchors: HashMap::new(), copied_bytes: 0 };
+    let mut reader = Reader { events, text, first_line, anchors: HashMap::new(), alias_expansion_bytes: 0 };
     let mut root = None;
     loop {
         match reader.next()? {
             (Event::StreamEnd, _) => return Ok(root),
             (Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd, _) => {}
             (_, span) if root.is_some() => return Err(reader.error(&span, "a second document needs `---`")),
-            (event, span) => root = Some(reader.node(event, &span, 0)?),
+            (event, span) => root = Some(reader.read_node(event, &span, 0)?),
         }
     }
 }
 
 /// Kubernetes reads the dash in `[a, -]` as a text, which YAML 1.2 forbids. The parser gets a letter in place of each such
-/// scalar, so all positions stay, and [`Reader::node`] takes the dash from the original.
+/// scalar, so all positions stay, and [`Reader::read_node`] takes the dash from the original.
 fn without_lone_dashes(text: &str) -> Cow<'_, str> {
     let replaced = |places: &[usize]| {
         let mut text = text.to_owned();
@@ -124,7 +124,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn node(&mut self, event: Event<'a>, span: &Span, depth: usize) -> Result<(Node, Value), Error> {
+    fn read_node(&mut self, event: Event<'a>, span: &Span, depth: usize) -> Result<(Node, Value), Error> {
         if depth > MAX_DEPTH {
             return Err(self.error(span, &format!("it is nested more than {MAX_DEPTH} levels deep")));
         }
@@ -147,7 +147,7 @@ impl<'a> Reader<'a> {
                 let value = self.anchors.get(&anchor).cloned();
                 let value = value
                     .ok_or_else(|| self.error(span, "an alias refers to the anchor that contains it"))?;
-                self.count_copy(&value, span, depth)?;
+                self.count_alias_expansion(&value, span, depth)?;
                 (0, value)
             }
             Event::SequenceStart(style, anchor, _) => {
@@ -161,26 +161,30 @@ impl<'a> Reader<'a> {
             _ => return Err(self.error(span, "a value is missing")),
         };
         if anchor != 0 {
-            self.count_copy(&value, span, depth)?;
+            self.count_alias_expansion(&value, span, depth)?;
             self.anchors.insert(anchor, value.clone());
         }
         Ok((node, value))
     }
 
-    fn count_copy(&mut self, value: &Value, span: &Span, depth: usize) -> Result<(), Error> {
-        self.copied_bytes += size_of::<Value>() + value.as_str().map_or(0, str::len);
-        if self.copied_bytes > MAX_ALIAS_EXPANSION_BYTES || depth > MAX_DEPTH {
+    fn count_alias_expansion(&mut self, value: &Value, span: &Span, depth: usize) -> Result<(), Error> {
+        self.alias_expansion_bytes += size_of::<Value>() + value.as_str().map_or(0, str::len);
+        if self.alias_expansion_bytes > MAX_ALIAS_EXPANSION_BYTES || depth > MAX_DEPTH {
             return Err(self.error(span, "its aliases expand to more than Kubernetes accepts"));
         }
         for (key, part) in value.as_object().into_iter().flatten() {
-            self.copied_bytes += key.len();
-            self.count_copy(part, span, depth + 1)?;
+            self.alias_expansion_bytes += key.len();
+            self.count_alias_expansion(part, span, depth + 1)?;
         }
-        value.as_array().into_iter().flatten().try_for_each(|part| self.count_copy(part, span, depth + 1))
+        value
+            .as_array()
+            .into_iter()
+            .flatten()
+            .try_for_each(|part| self.count_alias_expansion(part, span, depth + 1))
     }
 
     /// The next event within a collection; `None` at its end.
-    fn next_in(&mut self, collection: &mut Node) -> Result<Option<(Event<'a>, Span)>, Error> {
+    fn next_event_in(&mut self, collection: &mut Node) -> Result<Option<(Event<'a>, Span)>, Error> {
         let (event, span) = self.next()?;
         if !matches!(event, Event::SequenceEnd | Event::MappingEnd) {
             return Ok(Some((event, span)));
@@ -194,8 +198,8 @@ impl<'a> Reader<'a> {
     fn items(&mut self, list: &mut Node, depth: usize) -> Result<Value, Error> {
         let mut nodes = Vec::new();
         let mut values = Vec::new();
-        while let Some((event, span)) = self.next_in(list)? {
-            let (node, value) = self.node(event, &span, depth + 1)?;
+        while let Some((event, span)) = self.next_event_in(list)? {
+            let (node, value) = self.read_node(event, &span, depth + 1)?;
             list.range.end = node.range.end;
             nodes.push(node);
             values.push(value);
@@ -208,12 +212,12 @@ impl<'a> Reader<'a> {
     fn entries(&mut self, mapping: &mut Node, depth: usize) -> Result<Value, Error> {
         let mut entries = Vec::new();
         let mut values = Map::new();
-        while let Some((event, span)) = self.next_in(mapping)? {
-            let (key_node, key) = self.node(event, &span, depth + 1)?;
+        while let Some((event, span)) = self.next_event_in(mapping)? {
+            let (key_node, key) = self.read_node(event, &span, depth + 1)?;
             let key = key.as_str().map_or_else(|| key.to_string(), str::to_owned);
             let (event, span) = self.next()?;
             let is_left_out = matches!(&event, Event::Scalar(_, ScalarStyle::Plain, ..) if span.is_empty());
-            let (node, value) = self.node(event, &span, depth + 1)?;
+            let (node, value) = self.read_node(event, &span, depth + 1)?;
             mapping.range.end = if is_left_out { key_node.range.end + 1 } else { node.range.end };
             match value {
                 Value::Object(merged) if key == "<<" => values.extend(merged),

@@ -9,9 +9,9 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::Standbys;
-use crate::candidate::NAME;
+use crate::candidate::CONTAINER_AND_PORT_NAME;
 use crate::fields::items;
-use crate::neighbours::{self, matches};
+use crate::neighbours::{self, selector_matches};
 use crate::{Report, Settings, Voters, manifests};
 
 const REDIS_PORT: u64 = 6379;
@@ -39,21 +39,24 @@ enum Peer<'a> {
 }
 
 pub(super) fn warn(standbys: &Standbys, settings: &Settings, report: &mut Report) {
-    let policies = standbys.neighbours.policies(standbys.workload, standbys.template());
-    let port = standbys.declared_port(&NAME.into()).and_then(|(_, port)| port["containerPort"].as_u64());
+    let policies = standbys.neighbours.network_policies(standbys.workload, standbys.template());
+    let port = standbys
+        .declared_port(&CONTAINER_AND_PORT_NAME.into())
+        .and_then(|(_, port)| port["containerPort"].as_u64());
     let scrapes = vec![Connection { peer: Peer::Prometheus, ports: port.into_iter().collect() }];
     for (direction, peers, mut blocked) in
         [("egress", "to", egress_connections(standbys, settings)), ("ingress", "from", scrapes)]
     {
         let limiting: Vec<_> =
-            policies.iter().filter(|policy| restricts(&policy["spec"], direction)).collect();
+            policies.iter().filter(|policy| restricts_direction(&policy["spec"], direction)).collect();
         for rule in limiting.iter().flat_map(|policy| items(&policy["spec"][direction])) {
             blocked.retain(|connection| !connection.is_allowed(items(&rule["ports"]), items(&rule[peers])));
         }
         // Prefer a policy that selects specific pods, because the rest of the namespace does not need the
         // rule.
-        let narrowest =
-            limiting.iter().min_by_key(|policy| matches(&policy["spec"]["podSelector"], &Value::Null));
+        let narrowest = limiting
+            .iter()
+            .min_by_key(|policy| selector_matches(&policy["spec"]["podSelector"], &Value::Null));
         let (Some(policy), Some(first)) = (narrowest, blocked.first()) else { continue };
         let mut names: Vec<&str> = blocked.iter().map(|connection| connection.peer.name()).collect();
         names.dedup();
@@ -61,15 +64,15 @@ pub(super) fn warn(standbys: &Standbys, settings: &Settings, report: &mut Report
             "{} may cut the pods off from {}, and then {}. Add to its {direction}: {}",
             neighbours::kind_and_name(policy),
             names.join(" and "),
-            first.peer.consequence(),
-            manifests::one_line(&blocked.iter().map(Connection::rule).collect()),
+            first.peer.consequence_if_blocked(),
+            manifests::one_line(&blocked.iter().map(Connection::allow_rule).collect()),
         ));
     }
 }
 
 /// Whether a policy restricts this direction. Without `policyTypes`, it always restricts ingress, and
 /// restricts egress only if it has egress rules.
-fn restricts(spec: &Value, direction: &str) -> bool {
+fn restricts_direction(spec: &Value, direction: &str) -> bool {
     match items(&spec["policyTypes"]) {
         [] => direction == "ingress" || !items(&spec[direction]).is_empty(),
         types => types.iter().filter_map(Value::as_str).any(|one| one.eq_ignore_ascii_case(direction)),
@@ -135,7 +138,7 @@ impl Connection<'_> {
             && (peers.is_empty() || peers.iter().any(|entry| self.peer.may_match(entry, names_port)))
     }
 
-    fn rule(&self) -> Value {
+    fn allow_rule(&self) -> Value {
         let tcp = self.ports.iter().map(|port| json!({"port": port}));
         let udp = self.ports.iter().map(|port| json!({"port": port, "protocol": "UDP"}));
         let ports: Value = if self.peer == Peer::Dns { udp.chain(tcp).collect() } else { tcp.collect() };
@@ -161,7 +164,7 @@ impl Peer<'_> {
         }
     }
 
-    fn consequence(self) -> &'static str {
+    fn consequence_if_blocked(self) -> &'static str {
         match self {
             Self::Prometheus => "the alerts cannot see who leads",
             Self::ApiServer => "the leader gets no traffic",
@@ -171,7 +174,7 @@ impl Peer<'_> {
 
     fn port_name(self) -> &'static str {
         match self {
-            Self::Prometheus => NAME,
+            Self::Prometheus => CONTAINER_AND_PORT_NAME,
             Self::Dns => "dns",
             Self::ApiServer => "https",
             Self::OwnVoter | Self::BundledVoter { .. } => "redis",
@@ -198,11 +201,11 @@ impl Peer<'_> {
                 } else {
                     // Be lenient about the namespace selector: the namespace's other labels are unknown, and the
                     // release may be in another namespace than `quorate inject` assumes.
-                    matches(namespaces, &json!({NAMESPACE_LABEL: namespace}))
+                    selector_matches(namespaces, &json!({NAMESPACE_LABEL: namespace}))
                         || names_port
-                        || !matches(pods, &Value::Null)
+                        || !selector_matches(pods, &Value::Null)
                 };
-                fits_namespace && matches(pods, &labels)
+                fits_namespace && selector_matches(pods, &labels)
             }
         }
     }

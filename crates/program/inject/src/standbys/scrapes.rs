@@ -6,21 +6,21 @@ use serde_json::{Value, json};
 use super::{Standbys, target_port};
 use crate::Report;
 use crate::fields::{self, items};
-use crate::neighbours::{self, matches};
+use crate::neighbours::{self, selector_matches};
 
-const RULE_IN_MANUAL: &str = "the rule in docs/reference/inject.md#scrapes-of-the-work";
+const RELABELING_DOCS_REFERENCE: &str = "the rule in docs/reference/inject.md#scrapes-of-the-work";
 /// The Prometheus meta label for the annotation `quorate.dev/injected`.
 const RECORD_LABEL: &str = "__meta_kubernetes_pod_annotation_quorate_dev_injected";
 
 /// The relabeling rule that drops standbys: pods that were injected with the leader label `key`, but do not
 /// carry it now.
-pub(crate) fn rule(key: &str) -> Value {
+pub(crate) fn relabeling_rule(key: &str) -> Value {
     let label =
         format!("__meta_kubernetes_pod_label_{}", key.replace(|one: char| !one.is_ascii_alphanumeric(), "_"));
     json!({"action": "drop", "sourceLabels": [RECORD_LABEL, label], "regex": format!(r#".*"leaderLabel":"{key}".*;"#)})
 }
 
-pub(crate) fn is_rule(relabeling: &Value) -> bool {
+pub(crate) fn is_quorate_relabeling(relabeling: &Value) -> bool {
     relabeling["sourceLabels"][0] == RECORD_LABEL
 }
 
@@ -41,13 +41,13 @@ pub(crate) fn scrapes_work(standbys: &Standbys, monitor: &Value, endpoint: &Valu
             .into_iter()
             .map(|key| &endpoint[key])
             .find(|port| !port.is_null());
-        return matches(selector, &standbys.template()["metadata"]["labels"])
+        return selector_matches(selector, &standbys.template()["metadata"]["labels"])
             && port.is_none_or(|port| {
                 is_work_port(standbys, port) && (port.is_number() || standbys.declared_port(port).is_some())
             });
     }
     let selected =
-        standbys.services.iter().filter(|service| matches(selector, &service["metadata"]["labels"]));
+        standbys.services.iter().filter(|service| selector_matches(selector, &service["metadata"]["labels"]));
     let ports = selected.flat_map(|service| items(&service["spec"]["ports"]));
     ports.filter(|port| endpoint["port"].is_null() || port["name"] == endpoint["port"]).any(|port| {
         is_work_port(
@@ -80,12 +80,15 @@ pub(super) fn warn_of_monitors(standbys: &Standbys, report: &mut Report) {
     for monitor in standbys.neighbours.monitors() {
         let scrapes_standbys = |endpoint: &Value| {
             scrapes_work(standbys, monitor, endpoint)
-                && !(has_label && items(&endpoint["relabelings"]).iter().any(is_rule))
+                && !(has_label && items(&endpoint["relabelings"]).iter().any(is_quorate_relabeling))
         };
         if items(&monitor["spec"][endpoints_key(monitor)]).iter().any(scrapes_standbys) {
             standbys.advise_leader_label(report);
-            let remedy =
-                if has_label { format!("add {RULE_IN_MANUAL}") } else { "give --traffic leader".to_owned() };
+            let remedy = if has_label {
+                format!("add {RELABELING_DOCS_REFERENCE}")
+            } else {
+                "give --traffic leader".to_owned()
+            };
             report.warn(format!(
                 "the scrapes of {} fail on standbys, where the work does not run: {remedy}",
                 neighbours::kind_and_name(monitor)
@@ -102,7 +105,7 @@ pub(super) fn warn_of_annotation(standbys: &Standbys, report: &mut Report) {
         let first = if standbys.record.leader_label.is_some() { "" } else { "give --traffic leader, and " };
         report.warn(format!(
             "scrapes by the annotation prometheus.io/scrape fail on standbys, where the work does not run: {first}give \
-             Prometheus {RULE_IN_MANUAL}"
+             Prometheus {RELABELING_DOCS_REFERENCE}"
         ));
     }
 }

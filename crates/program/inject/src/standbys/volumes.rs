@@ -15,7 +15,7 @@ const PLATFORM_CONFIG_MAPS: [&str; 3] =
     ["kube-root-ca.crt", "openshift-service-ca.crt", "istio-ca-root-cert"];
 
 pub(super) fn warn(standbys: &Standbys, report: &mut Report) {
-    let mounts = standbys.work().map_or(&[][..], |work| items(&work["volumeMounts"]));
+    let mounts = standbys.work_container().map_or(&[][..], |work| items(&work["volumeMounts"]));
     if rollout::has_revision(standbys.workload, standbys.object) {
         warn_of_config_maps(standbys, mounts, report);
     }
@@ -35,7 +35,7 @@ pub(super) fn warn(standbys: &Standbys, report: &mut Report) {
         if let Some(name) = volume["persistentVolumeClaim"]["claimName"].as_str()
             && let Some(problem) = access_mode_problem(
                 name,
-                standbys.neighbours.named("PersistentVolumeClaim", name, standbys.workload),
+                standbys.neighbours.find_by_name("PersistentVolumeClaim", name, standbys.workload),
             )
         {
             report.warn(format!("{problem}: {REMEDY}"));
@@ -54,7 +54,7 @@ fn warn_of_config_maps(standbys: &Standbys, mounts: &[Value], report: &mut Repor
             && !standbys.record.volumes.iter().any(|added| added == fields::name(volume))
     };
     let may_change = |name: &&str| {
-        let known = standbys.neighbours.named("ConfigMap", name, standbys.workload);
+        let known = standbys.neighbours.find_by_name("ConfigMap", name, standbys.workload);
         !PLATFORM_CONFIG_MAPS.contains(name)
             && !ends_in_hash(name)
             && known.is_none_or(|one| one["immutable"] != true)

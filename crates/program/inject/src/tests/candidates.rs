@@ -171,7 +171,7 @@ fn unsuitable_dns_policy_gets_warning() {
 }
 
 #[test]
-fn own_voters_need_no_helm_release() {
+fn user_supplied_voters_are_injected_without_helm_release() {
     let voters = Voters::Own(vec!["a=redis://a".into(), "b=redis://b".into()]);
     let own = Settings { voters, secrets: [("auth".into(), "mine".into())].into(), ..settings() };
     let (object, _) = injected(&deployment(&json!({})), &own);
@@ -220,7 +220,7 @@ fn refusals_name_flag_or_conflict() {
 }
 
 #[test]
-fn revision_variable_without_trials_needs_current_image() {
+fn with_trials_disabled_only_current_image_gets_revision_variable() {
     for mode in [Mode::Exec, Mode::Sidecar, Mode::Agent] {
         for (wrapping, knows) in [(Wrapping::Current, true), (Wrapping::Version04, false)] {
             let settings = Settings { mode, wrapping, allows_trials: false, ..settings() };

@@ -23,7 +23,7 @@ fn kill_capability_is_added_once_and_reversibly() {
 }
 
 #[test]
-fn sidecar_and_wrapping_0_1_add_no_kill_capability() {
+fn kill_capability_is_not_added_for_sidecar_or_version_0_1() {
     let before = hardened(&["SETUID"]);
     for (settings, asks) in [(sidecar(), false), (settings_for_0_1(), true)] {
         let (object, report) = injected(&before, &settings);

@@ -160,7 +160,7 @@ proptest! {
         let mut text = "root: 0\n".to_owned();
         for value in values {
             let expected = json!({"root": value});
-            text = manifests::map(&text, |document| { document.clone_from(&expected); Ok(Vec::new()) }).unwrap();
+            text = manifests::map_documents(&text, |document| { document.clone_from(&expected); Ok(Vec::new()) }).unwrap();
             prop_assert_eq!(&serde_yaml::from_str::<Value>(&text).unwrap(), &expected, "{}", text);
             prop_assert_eq!(documents(&text), [expected]);
         }

@@ -48,7 +48,7 @@ fn probes_hooks_and_stop_signal_move_to_candidate_reversibly() {
 }
 
 #[test]
-fn field_with_changed_meaning_gets_warning() {
+fn container_field_that_behaves_differently_after_injection_gets_warning() {
     let secret = json!([{"name": "KEY", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}]);
     let slow_probe = json!({"tcpSocket": {"port": 80}, "terminationGracePeriodSeconds": 60});
     for (fields, named) in [
@@ -98,7 +98,7 @@ fn eviction_annotation_and_pull_secrets_merge_reversibly() {
 }
 
 #[test]
-fn trial_probes_other_containers_or_warns() {
+fn other_containers_are_probed_during_trial_or_get_warning() {
     let tcp = |port: Value| json!({"tcpSocket": {"port": port}});
     let mut before = deployment(&json!({}));
     let spec = &mut before["spec"]["template"]["spec"];
@@ -181,7 +181,7 @@ fn health_check_never_uses_wrong_protocol() {
 }
 
 #[test]
-fn on_exit_restart_still_exits_on_failure() {
+fn on_exit_restart_option_adds_on_failure_exit_flag() {
     for (value, ends) in [("restart", true), ("hold", false)] {
         let settings = Settings { options: vec!["--on-exit".into(), value.into()], ..settings() };
         let (object, _) = injected(&deployment(&json!({})), &settings);

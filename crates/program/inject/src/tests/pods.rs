@@ -6,7 +6,7 @@ use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
 
 use super::{deployment, injected, settings, workload};
-use crate::record::ANNOTATION;
+use crate::record::RECORD_ANNOTATION;
 use crate::workload::Workload;
 use crate::{
     ImageConfig, InjectedPod, Mode, Neighbours, Owner, Pod, PodGroup, Readiness, Settings, Traffic, Wrapping,
@@ -42,7 +42,7 @@ fn admit(pod: &Value, all_owners: &[Value], settings: &Settings) -> Result<Injec
 /// What the injector says of a pod of this workload, in a namespace that has these other objects.
 pub(super) fn warnings_of_injector(workload: &Value, others: &[Value], settings: &Settings) -> String {
     let neighbours = Neighbours {
-        outlines: others.iter().filter_map(Neighbours::outline).collect(),
+        trimmed_objects: others.iter().filter_map(Neighbours::trim_object).collect(),
         has_all_services: true,
         workloads: Vec::new(),
         release_namespace: Some("quorate".into()),
@@ -73,7 +73,7 @@ fn admit_among(
 
 /// Only the filter changes a workload's strategy, and so only its record has the former one.
 fn without_former_strategy(mut pod: Value) -> Value {
-    let record = &mut pod["metadata"]["annotations"][ANNOTATION];
+    let record = &mut pod["metadata"]["annotations"][RECORD_ANNOTATION];
     *record = serde_json::from_str(record.as_str().unwrap()).unwrap();
     record["formerSpec"].take();
     pod
@@ -249,7 +249,7 @@ fn inject_refuses_conflicting_election_annotation() {
 }
 
 #[test]
-fn generated_jobs_share_election_and_bare_pod_is_job() {
+fn generated_jobs_share_election_and_ownerless_pod_runs_as_job() {
     let mut job = workload("Job", &json!({}));
     job["metadata"] = json!({"name": "import-x7k2p", "generateName": "import-"});
     let (mut pod, owners) = pod_of(&job);
@@ -283,7 +283,7 @@ fn leader_readiness_warns_of_required_strategy() {
 }
 
 #[test]
-fn once_pod_derives_hold_time_from_job() {
+fn once_option_derives_minimum_hold_time_from_job_deadline() {
     let settings = Settings { options: vec!["--once".into()], ..settings() };
     let mut cron_job = workload("CronJob", &json!({}));
     cron_job["spec"]["jobTemplate"]["spec"]["activeDeadlineSeconds"] = 40.into();

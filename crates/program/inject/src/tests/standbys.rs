@@ -212,7 +212,7 @@ fn default_container_is_wrapped_unless_overridden() {
 }
 
 #[test]
-fn service_warning_needs_no_declared_port() {
+fn service_routing_to_standbys_gets_warning_even_without_container_port() {
     let mut object = server("Deployment");
     object["spec"]["template"]["spec"]["containers"][0] = json!({"name": "work", "command": ["work"]});
     let text = "service/n sends them traffic";
@@ -265,7 +265,7 @@ fn inject_and_injector_warn_alike_against_narrowing_service() {
 }
 
 #[test]
-fn service_of_two_injected_workloads_gets_plain_traffic_advice() {
+fn service_selecting_two_injected_workloads_gets_traffic_warning_for_each() {
     let (_, report) = injected(&json!([server("Deployment"), server("DaemonSet"), service()]), &settings());
     assert_eq!(report.matches("service/n sends them traffic").count(), 2, "{report}");
 }
@@ -282,7 +282,7 @@ fn injector_suggests_strategy_that_inject_sets() {
 }
 
 #[test]
-fn only_scrapes_of_work_ports_get_warning() {
+fn prometheus_scrape_gets_warning_only_if_port_is_closed_on_standbys() {
     let mut object = with_exporter(server("Deployment"));
     let text = "fail on standbys";
     assert_both_warn(
@@ -390,7 +390,7 @@ fn replicas_flag_refuses_to_scale_up_uninjected_pods() {
 }
 
 #[test]
-fn monitor_keeps_rule_for_workload_outside_input() {
+fn pod_monitor_keeps_rule_added_for_workload_absent_from_input() {
     let (once, _) = injected(&json!([pod_monitor(&["web"]), server("StatefulSet")]), &leader_traffic());
     assert_eq!(injected(&json!([once[0], server("Deployment")]), &settings()).0[0], once[0]);
 }

@@ -34,7 +34,7 @@ fn has_token(container: &Value) -> bool {
 }
 
 #[test]
-fn leader_traffic_narrows_service_and_adds_minimal_rbac() {
+fn leader_traffic_restricts_service_to_leader_and_adds_minimal_rbac() {
     let mut deployment = server("Deployment", "a");
     deployment["metadata"]["namespace"] = "shop".into();
     deployment["spec"]["template"]["spec"]["serviceAccountName"] = "own".into();

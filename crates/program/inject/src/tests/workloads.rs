@@ -35,7 +35,7 @@ fn injection_is_replaceable_and_removable() {
 }
 
 #[test]
-fn later_edits_survive_removal() {
+fn removing_injection_keeps_user_edits_made_after_injection() {
     let change = |mut object: Value| {
         let container = &mut object["spec"]["template"]["spec"]["containers"][0];
         container["image"] = "work:2".into();
@@ -95,7 +95,7 @@ fn old_pods_overlapping_new_leader_get_warning() {
 }
 
 #[test]
-fn live_object_drops_server_fields_and_nulls_removed_fields() {
+fn injecting_live_object_drops_server_set_fields_and_nulls_removed_fields() {
     let (object, _) = injected(&live(workload_with_probe("Deployment")), &settings());
     assert_eq!((&object["metadata"], object.get("status")), (&json!({"name": "a"}), None));
     for key in ["exec", "initialDelaySeconds"] {
@@ -162,7 +162,7 @@ fn workloads_get_separate_elections_unless_exempt() {
 }
 
 #[test]
-fn no_trial_warning_appears_only_when_enabling_trials() {
+fn rollout_without_trial_gets_warning_only_when_reinjection_enables_trials() {
     let plain = deployment(&json!({}));
     let warns = |object, settings| injected(object, &settings).1.contains("this one rollout has no trial");
     let released = injected(&plain, &settings_for_0_1()).0;

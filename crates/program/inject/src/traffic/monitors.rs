@@ -8,17 +8,17 @@ use serde_json::Value;
 use super::Backend;
 use crate::fields::{self, items};
 use crate::neighbours::{self, Neighbours};
-use crate::record::ANNOTATION;
+use crate::record::RECORD_ANNOTATION;
 use crate::standbys::Standbys;
-use crate::standbys::scrapes::{endpoints_key, is_rule, rule, scrapes_work};
+use crate::standbys::scrapes::{endpoints_key, is_quorate_relabeling, relabeling_rule, scrapes_work};
 use crate::{Report, live};
 
 fn is_monitor(object: &Value) -> bool {
     matches!(neighbours::kind(object), Some("PodMonitor" | "ServiceMonitor"))
 }
 
-pub(super) fn is_marked(object: &Value) -> bool {
-    is_monitor(object) && object["metadata"]["annotations"][ANNOTATION].is_string()
+pub(super) fn was_edited_by_inject(object: &Value) -> bool {
+    is_monitor(object) && object["metadata"]["annotations"][RECORD_ANNOTATION].is_string()
 }
 
 /// Adds or removes the rule that skips standbys. A workload outside the input may need the rule, so it is
@@ -48,13 +48,13 @@ pub(super) fn update(
             if !scrapes_work(&standbys, object, endpoint) {
                 continue;
             }
-            if backend.label().or(backend.former_label()).is_some() {
+            if backend.leader_label().or(backend.former_leader_label()).is_some() {
                 report_index = report_index.or(backend.report);
             }
-            if let Some(label) = backend.label()
+            if let Some(label) = backend.leader_label()
                 && standbys.are_idle()
             {
-                add_rule(&mut monitor, index, label);
+                add_relabeling_rule(&mut monitor, index, label);
             }
         }
     }
@@ -67,39 +67,39 @@ pub(super) fn update(
         reports.push(Report::new(&name));
         reports.len() - 1
     });
-    let targets = if is_marked(&monitor) { "the leader alone" } else { "all pods again" };
+    let targets = if was_edited_by_inject(&monitor) { "the leader alone" } else { "all pods again" };
     reports[index].change(format!("{name} scrapes the work of {targets}"));
     live::strip_server_fields(&mut monitor);
     *object = monitor;
 }
 
-fn add_rule(monitor: &mut Value, index: usize, label: &str) {
+fn add_relabeling_rule(monitor: &mut Value, index: usize, label: &str) {
     let key = endpoints_key(monitor);
-    let rule = rule(label);
+    let rule = relabeling_rule(label);
     let endpoint = &mut monitor["spec"][key][index];
     if !items(&endpoint["relabelings"]).contains(&rule)
         && let Some(endpoint) = endpoint.as_object_mut()
         && fields::append(endpoint, "relabelings", vec![rule]).is_ok()
-        && let Ok(annotations) = fields::mapping(monitor, &["metadata", "annotations"])
+        && let Ok(annotations) = fields::ensure_mapping_at(monitor, &["metadata", "annotations"])
     {
-        annotations.insert(ANNOTATION.into(), "relabelings".into());
+        annotations.insert(RECORD_ANNOTATION.into(), "relabelings".into());
     }
 }
 
 fn restore(monitor: &mut Value) {
-    if !is_marked(monitor) {
+    if !was_edited_by_inject(monitor) {
         return;
     }
     let path = format!("/spec/{}", endpoints_key(monitor));
     let endpoints = monitor.pointer_mut(&path).and_then(Value::as_array_mut).into_iter().flatten();
     for endpoint in endpoints.filter_map(Value::as_object_mut) {
         let all = endpoint.get("relabelings").map_or(&[][..], items);
-        if all.iter().any(is_rule) {
-            let own: Vec<Value> = all.iter().filter(|one| !is_rule(one)).cloned().collect();
+        if all.iter().any(is_quorate_relabeling) {
+            let own: Vec<Value> = all.iter().filter(|one| !is_quorate_relabeling(one)).cloned().collect();
             fields::replace(endpoint, "relabelings", if own.is_empty() { Value::Null } else { own.into() });
         }
     }
-    if let Ok(metadata) = fields::mapping(monitor, &["metadata"]) {
-        fields::remove_named(metadata, "annotations", &[ANNOTATION]);
+    if let Ok(metadata) = fields::ensure_mapping_at(monitor, &["metadata"]) {
+        fields::remove_named(metadata, "annotations", &[RECORD_ANNOTATION]);
     }
 }

@@ -5,20 +5,20 @@ use serde_json::{Value, json};
 use super::Backend;
 use crate::fields::{self, items};
 use crate::neighbours::namespace;
-use crate::record::ANNOTATION;
+use crate::record::RECORD_ANNOTATION;
 use crate::{Report, live};
 
-const GROUP: &str = "rbac.authorization.k8s.io";
-const KINDS: [&str; 2] = ["Role", "RoleBinding"];
+const RBAC_API_GROUP: &str = "rbac.authorization.k8s.io";
+const RBAC_KINDS: [&str; 2] = ["Role", "RoleBinding"];
 
 /// The kind, namespace and name of an RBAC object.
-pub(super) type Identity = (String, Option<String>, String);
+pub(super) type RbacObjectId = (String, Option<String>, String);
 
 /// Identifies a Role or `RoleBinding` that an injection has added. `None` for any other object.
-pub(super) fn identity(object: &Value) -> Option<Identity> {
-    let kind = object["kind"].as_str().filter(|kind| KINDS.contains(kind))?;
+pub(super) fn rbac_object_id(object: &Value) -> Option<RbacObjectId> {
+    let kind = object["kind"].as_str().filter(|kind| RBAC_KINDS.contains(kind))?;
     let name = fields::name(&object["metadata"]);
-    let is_marked = object["metadata"]["annotations"][ANNOTATION].is_string();
+    let is_marked = object["metadata"]["annotations"][RECORD_ANNOTATION].is_string();
     is_marked.then(|| (kind.to_owned(), namespace(object).map(Into::into), name.to_owned()))
 }
 
@@ -34,14 +34,14 @@ fn service_account(backend: &Backend) -> &str {
 
 /// The Role and `RoleBinding` that the workload needs, with the rules of deploy/rbac/label.yaml. The
 /// subject's namespace defaults to the binding's namespace.
-fn desired(backend: &Backend) -> Vec<Value> {
-    if backend.label().is_none() {
+fn desired_rbac_objects(backend: &Backend) -> Vec<Value> {
+    if backend.leader_label().is_none() {
         return Vec::new();
     }
     let name = name(backend);
     let namespace = &backend.workload.namespace;
-    let version = format!("{GROUP}/v1");
-    let metadata = json!({"name": name, "namespace": namespace, "annotations": {ANNOTATION: backend.workload.to_string()}});
+    let version = format!("{RBAC_API_GROUP}/v1");
+    let metadata = json!({"name": name, "namespace": namespace, "annotations": {RECORD_ANNOTATION: backend.workload.to_string()}});
     let role = json!({
         "apiVersion": version, "kind": "Role", "metadata": metadata,
         "rules": [
@@ -51,26 +51,30 @@ fn desired(backend: &Backend) -> Vec<Value> {
     });
     let binding = json!({
         "apiVersion": version, "kind": "RoleBinding", "metadata": metadata,
-        "roleRef": {"apiGroup": GROUP, "kind": "Role", "name": name},
+        "roleRef": {"apiGroup": RBAC_API_GROUP, "kind": "Role", "name": name},
         "subjects": [{"kind": "ServiceAccount", "name": service_account(backend)}],
     });
     [role, binding].iter().map(fields::without_nulls).collect()
 }
 
 /// The RBAC objects to insert after the workload, because the input lacks them.
-pub(super) fn missing(backend: &Backend, present: &[Identity]) -> Vec<Value> {
-    let is_missing = |object: &Value| identity(object).is_some_and(|identity| !present.contains(&identity));
-    desired(backend).into_iter().filter(|object| backend.report.is_some() && is_missing(object)).collect()
+pub(super) fn missing_rbac_objects(backend: &Backend, present: &[RbacObjectId]) -> Vec<Value> {
+    let is_missing =
+        |object: &Value| rbac_object_id(object).is_some_and(|identity| !present.contains(&identity));
+    desired_rbac_objects(backend)
+        .into_iter()
+        .filter(|object| backend.report.is_some() && is_missing(object))
+        .collect()
 }
 
 /// Updates an RBAC object that an earlier injection has added, or sets the object to null if it is no longer
 /// needed.
 pub(super) fn update(object: &mut Value, backends: &[Backend], removes_all: bool, reports: &mut Vec<Report>) {
-    let Some((kind, namespace, own_name)) = identity(object) else { return };
+    let Some((kind, namespace, own_name)) = rbac_object_id(object) else { return };
     let owner =
         backends.iter().find(|backend| name(backend) == own_name && backend.workload.namespace == namespace);
     let desired = match owner {
-        Some(backend) if backend.report.is_some() => desired(backend),
+        Some(backend) if backend.report.is_some() => desired_rbac_objects(backend),
         None if removes_all => {
             let mut report = Report::new(&format!("{}/{own_name}", kind.to_lowercase()));
             report.change("left out; `kubectl apply` does not delete it from the cluster");
@@ -91,7 +95,7 @@ pub(super) fn update(object: &mut Value, backends: &[Backend], removes_all: bool
 
 pub(super) fn report(backend: &Backend, report: &mut Report) {
     let name = name(backend);
-    if backend.label().is_some() {
+    if backend.leader_label().is_some() {
         let account = service_account(backend);
         report.change(format!(
             "role/{name} and its binding let the ServiceAccount {account} list and label pods"
@@ -102,7 +106,7 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
                  this workload a serviceAccountName of its own",
             );
         }
-    } else if backend.former_label().is_some() {
+    } else if backend.former_leader_label().is_some() {
         report.change(format!(
             "its rights are no longer needed: after the rollout run `kubectl delete role,rolebinding {name}{}`, unless \
              your tool prunes them",

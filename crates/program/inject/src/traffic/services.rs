@@ -6,11 +6,11 @@
 use serde_json::{Value, json};
 
 use super::Backend;
-use crate::candidate::leader_label::LEADER;
+use crate::candidate::leader_label::LEADER_LABEL_VALUE;
 use crate::fields;
 use crate::neighbours;
 use crate::pod_group::{self, PodGroup};
-use crate::record::ANNOTATION;
+use crate::record::RECORD_ANNOTATION;
 use crate::{Report, live, rollout};
 
 fn is_service(object: &Value) -> bool {
@@ -18,12 +18,12 @@ fn is_service(object: &Value) -> bool {
 }
 
 /// The key that an injection has added to the selector.
-fn added_key(service: &Value) -> Option<&str> {
-    service["metadata"]["annotations"][ANNOTATION].as_str()
+fn added_selector_key(service: &Value) -> Option<&str> {
+    service["metadata"]["annotations"][RECORD_ANNOTATION].as_str()
 }
 
-pub(super) fn is_marked(object: &Value) -> bool {
-    is_service(object) && added_key(object).is_some()
+pub(super) fn was_edited_by_inject(object: &Value) -> bool {
+    is_service(object) && added_selector_key(object).is_some()
 }
 
 /// Whether the Service selects the workload's pods, or their leader.
@@ -32,7 +32,7 @@ fn selects(service: &Value, backend: &Backend) -> bool {
         service,
         backend.workload.namespace.as_deref(),
         &backend.template()["metadata"]["labels"],
-        &[backend.label(), backend.former_label()],
+        &[backend.leader_label(), backend.former_leader_label()],
     )
 }
 
@@ -53,10 +53,11 @@ pub(super) fn update(
         selected.push(&*backend);
     }
     let edited = selected.iter().filter(|backend| backend.report.is_some());
-    let edited = edited.max_by_key(|backend| (backend.label().is_some(), backend.former_label().is_some()));
+    let edited = edited
+        .max_by_key(|backend| (backend.leader_label().is_some(), backend.former_leader_label().is_some()));
     let index = match edited.and_then(|backend| backend.report) {
         Some(index) => index,
-        None if selected.is_empty() && removes_all && is_marked(object) => {
+        None if selected.is_empty() && removes_all && was_edited_by_inject(object) => {
             reports.push(Report::new(&name));
             reports.len() - 1
         }
@@ -65,21 +66,21 @@ pub(super) fn update(
     let report = &mut reports[index];
     let mut service = object.clone();
     restore(&mut service);
-    let is_selected_by = |key: &&str| service["spec"]["selector"][key] == LEADER;
-    match selected.iter().find_map(|backend| backend.label()) {
+    let is_selected_by = |key: &&str| service["spec"]["selector"][key] == LEADER_LABEL_VALUE;
+    match selected.iter().find_map(|backend| backend.leader_label()) {
         Some(key) if is_selected_by(&key) => report.change(format!("{name} selects the leader already")),
         Some(key) => {
-            if let Some(warning) = pod_group::warning_against_narrowing(&service, key, groups) {
+            if let Some(warning) = pod_group::leader_only_selector_warning(&service, key, groups) {
                 report.warn(warning);
             } else {
-                narrow_to_leader(&mut service, key);
+                select_only_leader(&mut service, key);
                 report.change(format!("{name} routes only to the leader"));
             }
         }
-        None if is_marked(object) => report.change(format!("{name} routes to all pods again")),
+        None if was_edited_by_inject(object) => report.change(format!("{name} routes to all pods again")),
         None => {
             if let Some(key) =
-                selected.iter().filter_map(|backend| backend.former_label()).find(is_selected_by)
+                selected.iter().filter_map(|backend| backend.former_leader_label()).find(is_selected_by)
             {
                 report.warn(format!(
                     "{name} selects by {key}, which no pod will have: remove that from its selector"
@@ -88,7 +89,7 @@ pub(super) fn update(
         }
     }
     if fields::without_nulls(&service) != fields::without_nulls(object) {
-        if is_marked(object) && live::is_live(object) && !live::is_injection_applied(object) {
+        if was_edited_by_inject(object) && live::is_live(object) && !live::is_injection_applied(object) {
             report.warn(format!(
                 "`kubectl apply` did not add the label to the selector of {name}, and would not remove it: use \
                  `kubectl replace -f -`, or the tool that deployed it"
@@ -99,20 +100,20 @@ pub(super) fn update(
     }
 }
 
-fn narrow_to_leader(service: &mut Value, key: &str) {
-    if let Ok(annotations) = fields::mapping(service, &["metadata", "annotations"]) {
-        annotations.insert(ANNOTATION.into(), key.into());
-        service["spec"]["selector"][key] = LEADER.into();
+fn select_only_leader(service: &mut Value, key: &str) {
+    if let Ok(annotations) = fields::ensure_mapping_at(service, &["metadata", "annotations"]) {
+        annotations.insert(RECORD_ANNOTATION.into(), key.into());
+        service["spec"]["selector"][key] = LEADER_LABEL_VALUE.into();
     }
 }
 
 fn restore(service: &mut Value) {
-    let Some(key) = added_key(service).map(str::to_owned) else { return };
-    if let Ok(spec) = fields::mapping(service, &["spec"]) {
+    let Some(key) = added_selector_key(service).map(str::to_owned) else { return };
+    if let Ok(spec) = fields::ensure_mapping_at(service, &["spec"]) {
         fields::remove_named(spec, "selector", &[key]);
     }
-    if let Ok(metadata) = fields::mapping(service, &["metadata"]) {
-        fields::remove_named(metadata, "annotations", &[ANNOTATION]);
+    if let Ok(metadata) = fields::ensure_mapping_at(service, &["metadata"]) {
+        fields::remove_named(metadata, "annotations", &[RECORD_ANNOTATION]);
     }
 }
 
@@ -123,10 +124,10 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
     let patch = |key: &str, value: Value| {
         format!("kubectl patch service NAME{namespace} -p '{}'", json!({"spec": {"selector": {key: value}}}))
     };
-    match (backend.label(), backend.former_label()) {
+    match (backend.leader_label(), backend.former_leader_label()) {
         (Some(key), _) if !backend.has_service => report.warn(format!(
-            "no Service in the input selects its pods. Add {key}: {LEADER} to the selector of yours: `{}`",
-            patch(key, LEADER.into())
+            "no Service in the input selects its pods. Add {key}: {LEADER_LABEL_VALUE} to the selector of yours: `{}`",
+            patch(key, LEADER_LABEL_VALUE.into())
         )),
         (None, Some(key)) if !backend.has_service => report.warn(format!(
             "no pod will have the label {key}, so a Service that selects by it has no endpoints. Pipe it through inject, \
@@ -137,15 +138,15 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
     }
     // Advise labelling the running pods by hand. They keep that label until they terminate, because the leader
     // removes only labels that a candidate has set.
-    if let Some(key) = backend.label()
-        && backend.former_label() != Some(key)
+    if let Some(key) = backend.leader_label()
+        && backend.former_leader_label() != Some(key)
         && !backend.workload.is_job()
         && !backend.was_scaled_down
     {
         let pods = rollout::pod_selector(&backend.object["spec"]).unwrap_or_else(|| "NAME…".into());
         let text = format!(
             "if pods run already, they lack the label, so the Service has no endpoints until a new pod leads. To keep their \
-             traffic until they are replaced, first run `kubectl label pods {pods}{namespace} {key}={LEADER}`"
+             traffic until they are replaced, first run `kubectl label pods {pods}{namespace} {key}={LEADER_LABEL_VALUE}`"
         );
         if backend.is_live || backend.former_record.is_some() { report.warn(text) } else { report.note(text) }
     }

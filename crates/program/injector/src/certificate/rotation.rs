@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 const MAX_CLOCK_SKEW: Duration = Duration::from_hours(24);
 
 /// The longest refresh interval at which every replica still observes every step of a rotation.
-pub(super) fn max_interval(lifetime: Duration) -> Duration {
+pub(super) fn max_refresh_interval(lifetime: Duration) -> Duration {
     lifetime / 20
 }
 

@@ -32,7 +32,7 @@ pub(super) fn check(command: &Path) -> Result<(), NotRunnable> {
     }
     let problem = match header.strip_prefix(b"#!") {
         Some(line) => shebang_problem(line, command),
-        None => loader(&file, &header).filter(|loader| is_missing(loader)).map(|loader| {
+        None => elf_loader_path(&file, &header).filter(|loader| is_missing(loader)).map(|loader| {
             format!("was built for a system with {}, which is not here: install it, or build the program for this system",
                 OsStr::from_bytes(&loader).display())
         }),
@@ -55,10 +55,11 @@ pub fn check_shell_line(line: &str) -> Result<(), NotRunnable> {
 
 /// Whether a program is dynamically linked, and so needs the loader of its C library.
 #[must_use]
-pub fn is_dynamic(program: &Path) -> bool {
+pub fn is_dynamically_linked(program: &Path) -> bool {
     let mut header = [0; 64];
-    File::open(program)
-        .is_ok_and(|file| file.read_exact_at(&mut header, 0).is_ok() && loader(&file, &header).is_some())
+    File::open(program).is_ok_and(|file| {
+        file.read_exact_at(&mut header, 0).is_ok() && elf_loader_path(&file, &header).is_some()
+    })
 }
 
 fn is_missing(path: &[u8]) -> bool {
@@ -117,8 +118,8 @@ fn shebang_problem(line: &[u8], path: &Path) -> Option<String> {
 
 /// The loader of a dynamically linked program, from its `PT_INTERP` (elf(5)). For 64-bit little-endian programs, as on
 /// x86-64 and ARM64.
-fn loader(file: &File, header: &[u8]) -> Option<Vec<u8>> {
-    const INTERP: u64 = 3;
+fn elf_loader_path(file: &File, header: &[u8]) -> Option<Vec<u8>> {
+    const PT_INTERP: u64 = 3;
     const MAX_PATH_BYTES: usize = 4096;
     if !header.starts_with(b"\x7FELF\x02\x01") {
         return None;
@@ -130,7 +131,7 @@ fn loader(file: &File, header: &[u8]) -> Option<Vec<u8>> {
     (0..count).find_map(|index| {
         let mut entry = [0; 56];
         file.read_exact_at(&mut entry, table.checked_add(index * size)?).ok()?;
-        (number(&entry[..4]) == INTERP).then_some(())?;
+        (number(&entry[..4]) == PT_INTERP).then_some(())?;
         let length =
             usize::try_from(number(&entry[32..40])).ok().filter(|length| *length <= MAX_PATH_BYTES)?;
         let mut path = vec![0; length];
@@ -193,7 +194,7 @@ mod tests {
         let mut header = [0; 64];
         file.read_exact_at(&mut header, 0).unwrap();
         if cfg!(all(target_env = "gnu", target_pointer_width = "64", target_endian = "little")) {
-            let loader = loader(&file, &header).unwrap();
+            let loader = elf_loader_path(&file, &header).unwrap();
             assert!(loader.starts_with(b"/lib") && !is_missing(&loader), "{loader:?}");
         }
         assert_eq!(check(&own), Ok(()));

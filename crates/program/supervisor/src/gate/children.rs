@@ -26,10 +26,10 @@ type ExitWaiters = Rc<RefCell<Vec<(Pid, oneshot::Sender<ProcessExit>)>>>;
 /// The only place in this process that reaps children.
 pub(super) struct Children {
     sigchld: Signal,
-    awaited: ExitWaiters,
+    exit_waiters: ExitWaiters,
     /// The child that has created the command's PID namespace, and a pipe that may deliver the command's exit
     /// code before that child exits.
-    namespace: Option<(Pid, pipe::Receiver)>,
+    namespace_keeper: Option<(Pid, pipe::Receiver)>,
 }
 
 /// Starts child processes. Usable only on the thread that owns the [`Children`] which reaps them.
@@ -59,11 +59,15 @@ impl Children {
     ///
     /// The system refuses a handler for SIGCHLD.
     pub(super) fn new() -> io::Result<Self> {
-        Ok(Self { sigchld: signal(SignalKind::child())?, awaited: Rc::default(), namespace: None })
+        Ok(Self {
+            sigchld: signal(SignalKind::child())?,
+            exit_waiters: Rc::default(),
+            namespace_keeper: None,
+        })
     }
 
     pub(super) fn starter(&self) -> ChildStarter {
-        ChildStarter(Rc::clone(&self.awaited))
+        ChildStarter(Rc::clone(&self.exit_waiters))
     }
 
     /// Starts the child that creates the command's PID namespace. The child counts as ended as soon as an exit
@@ -79,7 +83,7 @@ impl Children {
     ) -> io::Result<Child> {
         let exit_code = pipe::Receiver::from_owned_fd(exit_code.into())?;
         let child = self.starter().start(command)?;
-        self.namespace = Some((child.pid, exit_code));
+        self.namespace_keeper = Some((child.pid, exit_code));
         Ok(child)
     }
 
@@ -87,8 +91,10 @@ impl Children {
     pub(super) fn reap(&self) -> bool {
         loop {
             match processes::reap() {
-                Reaped::Exited(pid, ended) => self.notify(ended, |awaited| awaited == pid),
-                Reaped::UnknownPid(ended) => self.notify(ended, |awaited| kill(awaited, None).is_err()),
+                Reaped::Exited(pid, ended) => self.notify(ended, |exit_waiters| exit_waiters == pid),
+                Reaped::UnknownPid(ended) => {
+                    self.notify(ended, |exit_waiters| kill(exit_waiters, None).is_err());
+                }
                 Reaped::StillRunning => return true,
                 Reaped::NoChildren => return false,
             }
@@ -96,7 +102,7 @@ impl Children {
     }
 
     fn notify(&self, ended: ProcessExit, matches_pid: impl Fn(Pid) -> bool) {
-        for (_, waiting) in self.awaited.borrow_mut().extract_if(.., |(pid, _)| matches_pid(*pid)) {
+        for (_, waiting) in self.exit_waiters.borrow_mut().extract_if(.., |(pid, _)| matches_pid(*pid)) {
             // The caller may have stopped waiting for this child.
             let _ = waiting.send(ended);
         }
@@ -104,11 +110,11 @@ impl Children {
 
     /// Completes when a child may have ended. Cancel-safe.
     pub(super) async fn changed(&mut self) {
-        let exit_code = OptionFuture::from(self.namespace.as_mut().map(|(_, pipe)| pipe.read_u8()));
+        let exit_code = OptionFuture::from(self.namespace_keeper.as_mut().map(|(_, pipe)| pipe.read_u8()));
         tokio::select! {
             _ = self.sigchld.recv() => {}
-            Some(read) = exit_code => if let (Some((keeper, _)), Ok(code)) = (self.namespace.take(), read) {
-                self.notify(ProcessExit { code, signal: None }, |awaited| awaited == keeper);
+            Some(read) = exit_code => if let (Some((keeper, _)), Ok(code)) = (self.namespace_keeper.take(), read) {
+                self.notify(ProcessExit { code, signal: None }, |exit_waiters| exit_waiters == keeper);
             },
         }
     }

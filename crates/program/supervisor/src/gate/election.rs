@@ -13,7 +13,7 @@ use quorate_work_contract::{Claim, StopDecision};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::runner::{Acquire, Obstacle, Report};
+use super::runner::{Acquire, NotElectedReason, Report};
 
 /// The deadlines of one election's leaderships. The request to stop comes through a [`Gate`](super::Gate).
 pub trait Leadership: Send + Sync {
@@ -29,7 +29,7 @@ pub trait Leadership: Send + Sync {
 
     /// Whether the work has to stop at `now`. Once the soft deadline has passed, this call makes the stop final,
     /// so that no later renewal undoes it.
-    fn seal_past_soft(&self, now: Now) -> StopDecision;
+    fn seal_past_soft_deadline(&self, now: Now) -> StopDecision;
 
     /// Returns a receiver that is notified when the lease's deadlines may have changed.
     fn deadline_changes(&self) -> watch::Receiver<()>;
@@ -44,8 +44,11 @@ pub trait Election: Send + Sync {
     fn report(&self, report: Report);
 
     /// Completes when a standby should stop waiting to be elected, but never while it leads.
-    fn acquire_failure(&self, acquire: Acquire, hold_at_least: Duration)
-    -> LocalBoxFuture<'static, Obstacle>;
+    fn acquire_failure(
+        &self,
+        acquire: Acquire,
+        hold_at_least: Duration,
+    ) -> LocalBoxFuture<'static, NotElectedReason>;
 }
 
 /// The names by which a command's environment identifies its lease.

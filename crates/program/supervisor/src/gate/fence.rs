@@ -58,7 +58,7 @@ impl KillTimer {
         if self.armed_for == Some(kill_time) {
             return Ok(());
         }
-        self.set(now.boot_ns() + nanos(kill_time.observer_elapsed(now)).max(1))?;
+        self.set_deadline(now.boot_ns() + nanos(kill_time.observer_elapsed(now)).max(1))?;
         self.armed_for = Some(kill_time);
         Ok(())
     }
@@ -70,7 +70,7 @@ impl KillTimer {
     /// Fails for the same reasons as [`KillTimer::arm`].
     pub(super) fn disarm(&mut self) -> io::Result<()> {
         self.armed_for = None;
-        self.set(0)
+        self.set_deadline(0)
     }
 
     pub(super) fn disarm_or_log(&mut self) {
@@ -80,7 +80,7 @@ impl KillTimer {
     }
 
     /// Sets the kill timer and the supervising parent's kill deadline to `boot_ns`. The value 0 disarms both.
-    fn set(&mut self, boot_ns: u64) -> io::Result<()> {
+    fn set_deadline(&mut self, boot_ns: u64) -> io::Result<()> {
         if let Some(timer) = &mut self.timer {
             let at = TimeSpec::from_duration(Duration::from_nanos(boot_ns));
             timer.set(Expiration::OneShot(at), TimerSetTimeFlags::TFD_TIMER_ABSTIME)?;

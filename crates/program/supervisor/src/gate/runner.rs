@@ -48,7 +48,7 @@ use crate::guardian::DeadlineSender;
 use crate::processes::ProcessExit;
 use command_exit::CommandExit;
 use health_wait::HealthEvidence;
-use policy::Policy;
+use policy::SupervisionPolicy;
 use promotable::PromotableProcess;
 use report::ElectionLink;
 use restart::ShortRunCounter;
@@ -61,7 +61,7 @@ pub use outer_leases::OuterLeases;
 pub(super) use plan::set_environment;
 pub use plan::{Acquire, CommandPlan, ELECTION_PLACEHOLDER, Environment, OnExit, OnLost};
 pub use policy::Backoffs;
-pub(crate) use priority::{QuotaScan, QuotaSource};
+pub(crate) use priority::{CpuQuotaScan, CpuQuotaSource};
 pub use report::Report;
 pub use roles::RoleHooks;
 
@@ -75,7 +75,7 @@ pub enum ExecOutcome {
     /// The work has failed, and `exec` exits with this code.
     Failed(u8),
     /// The candidate was not elected in time.
-    NotElected(Obstacle),
+    NotElected(NotElectedReason),
     /// Either leadership was lost and `--on-lost` or the watchdog requires an exit, or a handover has stopped
     /// a job.
     Lost,
@@ -83,7 +83,7 @@ pub enum ExecOutcome {
 
 /// Why a candidate was not elected in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Obstacle {
+pub enum NotElectedReason {
     /// Another candidate or client holds the lease.
     Holder,
     /// An outer `exec`, whose command has started this process, holds the lease. The wait would never end.
@@ -109,7 +109,7 @@ pub fn start(
     shutdown: CancellationToken,
     deadline_sender: DeadlineSender,
 ) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
-    start_with(plan, election, shutdown, deadline_sender, QuotaSource::Scan(QuotaScan::default()))
+    start_with(plan, election, shutdown, deadline_sender, CpuQuotaSource::Scan(CpuQuotaScan::default()))
 }
 
 /// Like [`start`], for a process that may leave the scan of the CPU quota to its parent.
@@ -118,7 +118,7 @@ pub(crate) fn start_with(
     election: Box<dyn Election>,
     shutdown: CancellationToken,
     deadline_sender: DeadlineSender,
-    quota: QuotaSource,
+    quota: CpuQuotaSource,
 ) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
     let (gate_commands, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
     let (outcome_sender, outcome) = oneshot::channel();
@@ -145,7 +145,7 @@ struct Runner {
     spawner: Spawner,
     kill_timer: KillTimer,
     wakeup_timer: DeadlineTimer,
-    policy: Policy,
+    policy: SupervisionPolicy,
     /// Whether the command has been started for any term.
     has_started: bool,
 }
@@ -165,7 +165,7 @@ impl Runner {
         election: Box<dyn Election>,
         shutdown: CancellationToken,
         deadline_sender: DeadlineSender,
-        quota: QuotaSource,
+        quota: CpuQuotaSource,
         gate_commands: mpsc::Receiver<GateCommand>,
         outcome_sender: oneshot::Sender<ExecOutcome>,
     ) -> io::Result<Self> {
@@ -176,7 +176,7 @@ impl Runner {
             kill_timer: KillTimer::new(plan.watchdog, deadline_sender)?,
             wakeup_timer: DeadlineTimer::new()?,
             forwarded_signals: ForwardedSignals::new()?,
-            policy: Policy::new(Rc::clone(&plan), Rc::clone(&link), shutdown, outcome_sender),
+            policy: SupervisionPolicy::new(Rc::clone(&plan), Rc::clone(&link), shutdown, outcome_sender),
             has_started: false,
             plan,
             link,
@@ -227,8 +227,8 @@ impl Runner {
                 obstacle = &mut acquire_failure, if is_campaigning => {
                     // If the command has already started here once, another leader does not prove that
                     // another host is running the job.
-                    let is_first = !self.has_started || obstacle != Obstacle::Holder;
-                    self.policy.exit_with(ExecOutcome::NotElected(if is_first { obstacle } else { Obstacle::Other }));
+                    let is_first = !self.has_started || obstacle != NotElectedReason::Holder;
+                    self.policy.exit_with(ExecOutcome::NotElected(if is_first { obstacle } else { NotElectedReason::Other }));
                 }
             }
         }
@@ -315,7 +315,7 @@ impl Runner {
     /// Waits until the command may be restarted. Returns `false` if the leadership ends or `exec` shuts down first.
     async fn prepare_restart(&mut self, term: Term, work: &ProcessTree) -> bool {
         self.kill_timer.disarm_or_log();
-        let next_start = work.started_at.plus(restart::MIN_INTERVAL);
+        let next_start = work.started_at.plus(restart::MIN_RESTART_INTERVAL);
         let pause = next_start.observer_elapsed(clock::now().at);
         tracing::info!(election = %self.link.name(), term, pause_ms = whole_ms(pause),
             "restarting the command: it has exited with 0");
@@ -450,7 +450,7 @@ impl Runner {
             let next_wakeup = process.next_wakeup(now.at);
             tokio::select! {
                 biased;
-                gate_command = gate_commands.recv(), if process.has_election() => {
+                gate_command = gate_commands.recv(), if process.is_election_running() => {
                     process.handle_command(gate_command, kill_timer, spawner, policy);
                 }
                 () = spawner.children.changed() => {}

@@ -53,10 +53,10 @@ impl DeadlineReceiver {
     /// are ignored.
     pub(super) fn has_expired(&mut self) -> bool {
         if !self.has_expired {
-            if let Some(boot_ns) = self.last_received() {
+            if let Some(boot_ns) = self.read_latest_deadline() {
                 // If the timer cannot be set, treat the deadline as expired. Killing too early is the safe
                 // choice.
-                self.has_expired = self.set(boot_ns).is_err();
+                self.has_expired = self.arm_timer(boot_ns).is_err();
             }
             self.has_expired |= self.timer.wait().is_ok();
         }
@@ -64,7 +64,7 @@ impl DeadlineReceiver {
     }
 
     /// The newest kill deadline that the child process has sent since the previous call.
-    fn last_received(&mut self) -> Option<u64> {
+    fn read_latest_deadline(&mut self) -> Option<u64> {
         let mut last = None;
         let mut bytes = [0; DEADLINES_PER_READ * DEADLINE_BYTES];
         while let Some(pipe) = &mut self.pipe {
@@ -80,7 +80,7 @@ impl DeadlineReceiver {
         last.map(u64::from_ne_bytes)
     }
 
-    fn set(&self, boot_ns: u64) -> nix::Result<()> {
+    fn arm_timer(&self, boot_ns: u64) -> nix::Result<()> {
         if boot_ns == 0 {
             return self.timer.unset();
         }
@@ -94,7 +94,7 @@ impl DeadlineReceiver {
 pub struct DeadlineSender {
     /// The writing end of the pipe; `None` if no supervising parent reads it.
     pipe: Option<File>,
-    last_sent: u64,
+    last_sent_deadline_ns: u64,
 }
 
 impl DeadlineSender {
@@ -103,7 +103,7 @@ impl DeadlineSender {
     pub(super) fn inherit(descriptor: RawFd) -> Self {
         let own = super::inherit_writer(descriptor);
         let pipe = own.and_then(|pipe| ioctl_fionbio(&pipe, true).map(|()| pipe).map_err(io::Error::from));
-        Self { pipe: pipe.ok(), last_sent: 0 }
+        Self { pipe: pipe.ok(), last_sent_deadline_ns: 0 }
     }
 
     /// Whether a supervising parent process receives the kill deadlines.
@@ -120,12 +120,12 @@ impl DeadlineSender {
     /// The pipe is full, because the guardian has not read it for a long time. The guardian keeps an earlier
     /// deadline.
     pub fn send(&mut self, boot_ns: u64) -> io::Result<()> {
-        if self.last_sent == boot_ns {
+        if self.last_sent_deadline_ns == boot_ns {
             return Ok(());
         }
         let Some(pipe) = &mut self.pipe else { return Ok(()) };
         match pipe.write_all(&boot_ns.to_ne_bytes()) {
-            Ok(()) => self.last_sent = boot_ns,
+            Ok(()) => self.last_sent_deadline_ns = boot_ns,
             // The supervising parent has exited. That needs no error, because the kernel has already sent this
             // process SIGTERM.
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => self.pipe = None,
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn new_deadline_overrides_unobserved_expiry() {
+    fn new_deadline_replaces_expired_deadline_not_yet_checked() {
         let (mut deadline, mut sender) = pair();
         let soon = now_ns() + SOON_NS;
         sender.send(soon).unwrap();

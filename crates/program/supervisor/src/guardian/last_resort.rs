@@ -21,7 +21,7 @@ pub(crate) const KILL_PERMISSION_REMEDY: &str = "run exec as root with the capab
 
 /// How a guardian (a supervising parent process) terminates `exec` when it has no permission to kill the work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum LastResort {
+pub(super) enum UnkillableProcessAction {
     /// Exit with this code. Used by the outermost process of `exec`.
     Exit(u8),
     /// Kill the parent, which runs a set of elections, so that the outermost process of `exec` inherits the
@@ -30,7 +30,7 @@ pub(super) enum LastResort {
     KillParent(Pid),
 }
 
-impl LastResort {
+impl UnkillableProcessAction {
     /// Terminates `exec`. `processes` lists the processes that the guardian has no permission to kill.
     pub(super) fn apply(self, processes: &[Pid]) {
         match self {
@@ -54,7 +54,7 @@ impl LastResort {
 }
 
 /// Ends this process at once. Its supervising parent, if there is one, then finds the work, and applies its
-/// [`LastResort`].
+/// [`UnkillableProcessAction`].
 pub(crate) fn exit(code: u8) -> ! {
     std::process::exit(code.into())
 }

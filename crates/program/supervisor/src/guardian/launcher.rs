@@ -67,7 +67,7 @@ impl LauncherRole {
         };
         result.unwrap_or_else(|error| {
             print_error(&error.to_string());
-            code::WRAPPER
+            code::WRAPPER_FAILED
         })
     }
 }

@@ -16,10 +16,10 @@ use serde::{Deserialize, Serialize};
 
 use super::launcher::LauncherRole;
 
-const ELECTOR: &str = "__elector";
-const WORK: &str = "__work";
-const INIT: &str = "__init";
-const KEEPER: &str = "__keeper";
+const ELECTOR_SUBCOMMAND: &str = "__elector";
+const WORK_SUBCOMMAND: &str = "__work";
+const INIT_SUBCOMMAND: &str = "__init";
+const KEEPER_SUBCOMMAND: &str = "__keeper";
 
 /// Whether this process was started by a user, or by Quorate as one of its internal child processes.
 #[derive(Debug, PartialEq, Eq)]
@@ -75,7 +75,7 @@ impl ProcessRole {
         let [program, name, parent, rest @ ..] = arguments else { return None };
         let parent = || Some(Pid::from_raw(parent.to_str()?.parse().ok()?));
         match name.to_str()? {
-            ELECTOR => {
+            ELECTOR_SUBCOMMAND => {
                 let [pipe, stops, rest @ ..] = rest else { return None };
                 let descriptor = |text: &OsString| text.to_str()?.parse().ok();
                 let guarded =
@@ -83,11 +83,11 @@ impl ProcessRole {
                 let arguments = std::iter::once(program).chain(rest).cloned().collect();
                 Some(Self::Elector(guarded, arguments))
             }
-            WORK => Some(Self::Launcher(LauncherRole::Work {
+            WORK_SUBCOMMAND => Some(Self::Launcher(LauncherRole::Work {
                 parent: parent()?,
                 task: CommandSpec::parse(rest)?,
             })),
-            KEEPER => {
+            KEEPER_SUBCOMMAND => {
                 let [pipe, rest @ ..] = rest else { return None };
                 let pipe = pipe.to_str()?.parse().ok()?;
                 Some(Self::Launcher(LauncherRole::Keeper {
@@ -96,7 +96,7 @@ impl ProcessRole {
                     task: CommandSpec::parse(rest)?,
                 }))
             }
-            INIT => {
+            INIT_SUBCOMMAND => {
                 let [pipe, rest @ ..] = rest else { return None };
                 let pipe = pipe.to_str()?.parse().ok()?;
                 Some(Self::Launcher(LauncherRole::Init {
@@ -175,7 +175,7 @@ pub fn current_exe_command() -> Command {
 pub(super) fn elector_command(pipe: RawFd, stops: RawFd) -> Command {
     let mut command = current_exe_command();
     let numbers = [Pid::this().as_raw(), pipe, stops].map(|number| number.to_string());
-    command.arg(ELECTOR).args(numbers).args(env::args_os().skip(1));
+    command.arg(ELECTOR_SUBCOMMAND).args(numbers).args(env::args_os().skip(1));
     command
 }
 
@@ -184,7 +184,7 @@ pub(super) fn elector_command(pipe: RawFd, stops: RawFd) -> Command {
 #[must_use]
 pub fn work_command(task: &CommandSpec) -> Command {
     let mut command = current_exe_command();
-    command.args([WORK, &Pid::this().to_string()]).args(task.argv());
+    command.args([WORK_SUBCOMMAND, &Pid::this().to_string()]).args(task.argv());
     command
 }
 
@@ -194,7 +194,9 @@ pub fn work_command(task: &CommandSpec) -> Command {
 pub(crate) fn namespace_command(task: &CommandSpec, pipe: &PipeWriter) -> io::Result<Command> {
     fcntl_setfd(pipe, FdFlags::empty())?;
     let mut command = current_exe_command();
-    command.args([KEEPER, &Pid::this().to_string(), &pipe.as_raw_fd().to_string()]).args(task.argv());
+    command
+        .args([KEEPER_SUBCOMMAND, &Pid::this().to_string(), &pipe.as_raw_fd().to_string()])
+        .args(task.argv());
     Ok(command)
 }
 
@@ -202,7 +204,7 @@ pub(crate) fn namespace_command(task: &CommandSpec, pipe: &PipeWriter) -> io::Re
 /// `/proc` shows it.
 pub(super) fn init_command(keeper: i32, pipe: RawFd, task: &CommandSpec) -> Command {
     let mut command = current_exe_command();
-    command.args([INIT, &keeper.to_string(), &pipe.to_string()]).args(task.argv());
+    command.args([INIT_SUBCOMMAND, &keeper.to_string(), &pipe.to_string()]).args(task.argv());
     command
 }
 

@@ -50,7 +50,7 @@ pub struct StopSignals<'a> {
     /// Signals that count as a shutdown request regardless of their sender.
     pub kinds: &'a [Signal],
     /// Signals that stop the container if they come from outside the PID namespace.
-    pub from_runtime: &'a [Signal],
+    pub container_runtime_signals: &'a [Signal],
 }
 
 /// How a signal reached a process.
@@ -94,7 +94,7 @@ pub(super) struct ReceivedSignal {
     pub(super) signal: Signal,
     pub(super) route: SignalRoute,
     /// Whether the sender is outside this PID namespace.
-    is_from_outside: bool,
+    is_from_outside_namespace: bool,
 }
 
 impl ReceivedSignal {
@@ -102,16 +102,16 @@ impl ReceivedSignal {
     /// which have no name.
     pub(super) fn new(info: &siginfo, parent: Pid) -> Option<Self> {
         let signal = Signal::try_from(i32::try_from(info.ssi_signo).ok()?).ok()?;
-        let is_from_outside = info.ssi_code == SI_USER && info.ssi_pid == 0;
-        Some(Self { signal, route: SignalRoute::of(info, signal, parent), is_from_outside })
+        let is_from_outside_namespace = info.ssi_code == SI_USER && info.ssi_pid == 0;
+        Some(Self { signal, route: SignalRoute::of(info, signal, parent), is_from_outside_namespace })
     }
 }
 
 /// Distinguishes a new stop request from a duplicate signal of an earlier request.
 #[derive(Debug, Default)]
-struct StopCounter(BTreeMap<Signal, [u32; SignalRoute::COUNT]>);
+struct StopSignalDeduplicator(BTreeMap<Signal, [u32; SignalRoute::COUNT]>);
 
-impl StopCounter {
+impl StopSignalDeduplicator {
     /// Counts the signal, and returns whether it is a new stop request.
     fn is_new(&mut self, ReceivedSignal { signal, route, .. }: ReceivedSignal) -> bool {
         let copies = self.0.entry(signal).or_default();
@@ -126,32 +126,32 @@ impl StopCounter {
 }
 
 /// Forwards stop signals from the supervising parent process to its child, without duplicates.
-pub(super) struct StopSender {
+pub(super) struct StopSignalForwarder {
     kinds: Vec<Signal>,
-    from_runtime: Vec<Signal>,
+    container_runtime_signals: Vec<Signal>,
     is_container_stopping: bool,
-    counter: StopCounter,
+    counter: StopSignalDeduplicator,
     /// The pipe to the child process; `None` if the child cannot read it.
     pipe: Option<PipeWriter>,
 }
 
-impl StopSender {
+impl StopSignalForwarder {
     /// Creates the sender, and the reading end of the pipe, which the child process inherits.
     ///
     /// # Errors
     ///
     /// The system has no descriptor left.
     pub(super) fn new(
-        StopSignals { kinds, from_runtime }: StopSignals<'_>,
+        StopSignals { kinds, container_runtime_signals }: StopSignals<'_>,
     ) -> io::Result<(Self, PipeReader)> {
         let (inherited, pipe) = io::pipe()?;
         // Without `/proc` the child cannot take over the pipe, so shutdown requests are forwarded as signals.
         let pipe = Path::new(PROC_FD_PATH).exists().then_some(pipe);
         let sender = Self {
             kinds: kinds.to_vec(),
-            from_runtime: from_runtime.to_vec(),
+            container_runtime_signals: container_runtime_signals.to_vec(),
             is_container_stopping: false,
-            counter: StopCounter::default(),
+            counter: StopSignalDeduplicator::default(),
             pipe,
         };
         Ok((sender, inherited))
@@ -160,7 +160,8 @@ impl StopSender {
     /// Forwards each shutdown request to the child once, without its duplicates. Forwards all other signals as they come.
     pub(super) fn forward(&mut self, received: ReceivedSignal, elector: Pid) {
         let signal = received.signal;
-        let is_from_runtime = self.from_runtime.contains(&signal) && received.is_from_outside;
+        let is_from_runtime =
+            self.container_runtime_signals.contains(&signal) && received.is_from_outside_namespace;
         let is_stop = is_from_runtime || self.kinds.contains(&signal);
         self.is_container_stopping |= is_from_runtime;
         let is_for_work = self.is_container_stopping && !is_from_runtime;
@@ -185,7 +186,7 @@ const PROC_FD_PATH: &str = "/proc/self/fd";
 pub struct StopSignalSource {
     signals: SignalFd,
     parent: Pid,
-    guardian: Option<File>,
+    guardian_pipe: Option<File>,
 }
 
 impl StopSignalSource {
@@ -199,14 +200,15 @@ impl StopSignalSource {
         let kinds: SigSet = kinds.iter().copied().collect();
         kinds.thread_block()?;
         let signals = SignalFd::with_flags(&kinds, SfdFlags::SFD_CLOEXEC | SfdFlags::SFD_NONBLOCK)?;
-        Ok(Self { signals, parent: getppid(), guardian: None })
+        Ok(Self { signals, parent: getppid(), guardian_pipe: None })
     }
 
-    /// Takes over the descriptor that [`StopSender::new`] left to be inherited, so that no other child inherits it.
+    /// Takes over the descriptor that [`StopSignalForwarder::new`] left to be inherited, so that no other child inherits it.
     pub(super) fn inherit(&mut self, descriptor: RawFd) {
         let path = Path::new(PROC_FD_PATH).join(descriptor.to_string());
         // Without `O_NONBLOCK`, opening the pipe would block if the guardian has exited.
-        self.guardian = File::options().read(true).custom_flags(OFlag::O_NONBLOCK.bits()).open(path).ok();
+        self.guardian_pipe =
+            File::options().read(true).custom_flags(OFlag::O_NONBLOCK.bits()).open(path).ok();
         // Closing fails only if the descriptor does not exist.
         let _ = close(descriptor);
     }
@@ -221,9 +223,14 @@ impl StopSignalSource {
         reason = "its successor is unsafe to call; a SignalFd keeps its descriptor, as that asks for"
     )]
     pub fn listen(self) -> io::Result<StopListener> {
-        let guardian = self.guardian.map(pipe::Receiver::from_file).transpose()?;
+        let guardian_pipe = self.guardian_pipe.map(pipe::Receiver::from_file).transpose()?;
         let signals = AsyncFd::new(self.signals)?;
-        Ok(StopListener { signals, parent: self.parent, guardian, counter: StopCounter::default() })
+        Ok(StopListener {
+            signals,
+            parent: self.parent,
+            guardian_pipe,
+            counter: StopSignalDeduplicator::default(),
+        })
     }
 }
 
@@ -233,8 +240,8 @@ pub struct StopListener {
     signals: AsyncFd<SignalFd>,
     parent: Pid,
     /// The pipe on which the supervising parent forwards stop signals; `None` if there is no such parent.
-    guardian: Option<pipe::Receiver>,
-    counter: StopCounter,
+    guardian_pipe: Option<pipe::Receiver>,
+    counter: StopSignalDeduplicator,
 }
 
 impl StopListener {
@@ -242,8 +249,8 @@ impl StopListener {
     pub async fn next(&mut self) -> Signal {
         loop {
             let received = tokio::select! {
-                received = received(&self.signals, self.parent) => received,
-                received = forwarded(&mut self.guardian) => received,
+                received = next_direct_signal(&self.signals, self.parent) => received,
+                received = next_forwarded_signal(&mut self.guardian_pipe) => received,
             };
             let is_for_work = CONTAINER_STOP.get().is_some() && received.route == SignalRoute::Other;
             if !is_for_work && self.counter.is_new(received) {
@@ -253,7 +260,7 @@ impl StopListener {
     }
 }
 
-async fn received(signals: &AsyncFd<SignalFd>, parent: Pid) -> ReceivedSignal {
+async fn next_direct_signal(signals: &AsyncFd<SignalFd>, parent: Pid) -> ReceivedSignal {
     loop {
         // Waiting fails only when the tokio runtime shuts down.
         let Ok(mut ready) = signals.readable().await else { return std::future::pending().await };
@@ -268,18 +275,18 @@ async fn received(signals: &AsyncFd<SignalFd>, parent: Pid) -> ReceivedSignal {
     }
 }
 
-async fn forwarded(guardian: &mut Option<pipe::Receiver>) -> ReceivedSignal {
-    while let Some(pipe) = guardian {
+async fn next_forwarded_signal(guardian_pipe: &mut Option<pipe::Receiver>) -> ReceivedSignal {
+    while let Some(pipe) = guardian_pipe {
         let Ok(byte) = pipe.read_u8().await else {
             // The supervising parent has exited. No action is needed, because the kernel then sends this process SIGTERM.
-            *guardian = None;
+            *guardian_pipe = None;
             break;
         };
         if let Ok(signal) = Signal::try_from(i32::from(byte & !FROM_CONTAINER_RUNTIME_FLAG)) {
             if byte & FROM_CONTAINER_RUNTIME_FLAG != 0 {
                 CONTAINER_STOP.get_or_init(|| signal);
             }
-            return ReceivedSignal { signal, route: SignalRoute::Guardian, is_from_outside: false };
+            return ReceivedSignal { signal, route: SignalRoute::Guardian, is_from_outside_namespace: false };
         }
     }
     std::future::pending().await
@@ -291,14 +298,16 @@ mod tests {
 
     /// Which of these count as new stops.
     fn new_stop_flags(all: &[(Signal, SignalRoute)]) -> Vec<bool> {
-        let mut counter = StopCounter::default();
+        let mut counter = StopSignalDeduplicator::default();
         all.iter()
-            .map(|&(signal, route)| counter.is_new(ReceivedSignal { signal, route, is_from_outside: false }))
+            .map(|&(signal, route)| {
+                counter.is_new(ReceivedSignal { signal, route, is_from_outside_namespace: false })
+            })
             .collect()
     }
 
     #[test]
-    fn stop_signal_is_deduplicated_across_routes() {
+    fn same_stop_signal_from_two_senders_counts_once() {
         use Signal::{SIGINT, SIGTERM};
         use SignalRoute::{Group, Guardian, Other, Parent, Terminal};
         for routes in [

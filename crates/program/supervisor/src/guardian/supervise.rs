@@ -14,14 +14,14 @@ use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::unistd::{Pid, getppid};
 
 use super::deadline::DeadlineReceiver;
-use super::last_resort::{LEASE_LOST_EXIT_CODE, LastResort};
+use super::last_resort::{LEASE_LOST_EXIT_CODE, UnkillableProcessAction};
 use super::stops::ReceivedSignal;
 use crate::processes::{self, ProcessExit, Reaped};
 
 /// The signals in these two lists are not forwarded. A fault concerns only the process that caused it. A
 /// job-control signal would suspend a process that has to kill the work in time. The remaining signals mean
 /// nothing to the work.
-const NOT_HANDLED: [Signal; 9] = [
+const UNHANDLED_SIGNALS: [Signal; 9] = [
     Signal::SIGSEGV,
     Signal::SIGBUS,
     Signal::SIGFPE,
@@ -32,7 +32,7 @@ const NOT_HANDLED: [Signal; 9] = [
     Signal::SIGKILL,
     Signal::SIGSTOP,
 ];
-const NOT_FORWARDED: [Signal; 6] =
+const UNFORWARDED_SIGNALS: [Signal; 6] =
     [Signal::SIGCHLD, Signal::SIGPIPE, Signal::SIGURG, Signal::SIGTSTP, Signal::SIGTTIN, Signal::SIGTTOU];
 /// The time between two sweeps that kill descendants. A process that is forked during one sweep is found by
 /// the next.
@@ -48,7 +48,7 @@ pub(super) struct Supervisor {
     signals: SignalFd,
     parent: Pid,
     kill_rounds: Cell<u32>,
-    last_resort: LastResort,
+    last_resort: UnkillableProcessAction,
 }
 
 impl Supervisor {
@@ -59,7 +59,8 @@ impl Supervisor {
     /// The system has no descriptor left.
     pub(super) fn new() -> io::Result<Self> {
         let mut handled = SigSet::all();
-        let unhandled = Signal::iterator().filter(|&signal| processes::is_ignored(signal)).chain(NOT_HANDLED);
+        let unhandled =
+            Signal::iterator().filter(|&signal| processes::is_ignored(signal)).chain(UNHANDLED_SIGNALS);
         unhandled.for_each(|signal| handled.remove(signal));
         handled.add(Signal::SIGCHLD);
         handled.thread_set_mask()?;
@@ -69,14 +70,14 @@ impl Supervisor {
             signals,
             parent: getppid(),
             kill_rounds: Cell::default(),
-            last_resort: LastResort::Exit(LEASE_LOST_EXIT_CODE),
+            last_resort: UnkillableProcessAction::Exit(LEASE_LOST_EXIT_CODE),
         })
     }
 
     /// Configures this process to supervise one command of an election set. If it may not kill the work, it then
     /// kills its parent instead of exiting.
     pub(super) fn for_set_command(self) -> Self {
-        Self { last_resort: LastResort::KillParent(self.parent), ..self }
+        Self { last_resort: UnkillableProcessAction::KillParent(self.parent), ..self }
     }
 
     /// Forwards signals to the child until it has ended.
@@ -122,7 +123,7 @@ impl Supervisor {
 
     /// Kills every descendant and waits until none is left. `elector` is the exit status of the supervised child.
     pub(super) fn kill_all_descendants(mut self, elector: ProcessExit) {
-        if let (LastResort::Exit(code), None) = (&mut self.last_resort, elector.signal) {
+        if let (UnkillableProcessAction::Exit(code), None) = (&mut self.last_resort, elector.signal) {
             *code = elector.code;
         }
         while processes::reap_all() {
@@ -149,7 +150,7 @@ impl Supervisor {
         others: impl IntoIterator<Item = BorrowedFd<'a>>,
     ) -> Option<ReceivedSignal> {
         self.next_signal(PollTimeout::NONE, others)
-            .filter(|received| !NOT_FORWARDED.contains(&received.signal))
+            .filter(|received| !UNFORWARDED_SIGNALS.contains(&received.signal))
     }
 
     /// Waits up to `timeout` for the next signal. Returns `None` earlier if one of the other descriptors is

@@ -95,7 +95,7 @@ impl ElectionCommand {
         self.shared.plan.command.roles.is_some()
     }
 
-    fn may_work(&self) -> bool {
+    fn may_run_command(&self) -> bool {
         self.leadership.claim().is_some_and(|claim| claim.is_before_soft_deadline(clock::now().at))
     }
 
@@ -150,8 +150,8 @@ impl ElectionCommand {
         }
         let mut status = None;
         let mut is_connected = true;
-        let mut has_election = true;
-        while (is_connected || status.is_none()) && (has_election || self.has_roles()) {
+        let mut is_election_running = true;
+        while (is_connected || status.is_none()) && (is_election_running || self.has_roles()) {
             tokio::select! {
                 biased;
                 message = child.link.next(), if is_connected => if let Some(message) = message {
@@ -169,8 +169,8 @@ impl ElectionCommand {
                     }
                     status = Some(ended);
                 }
-                gate_command = self.gate_commands.recv(), if has_election => {
-                    has_election = gate_command.is_some();
+                gate_command = self.gate_commands.recv(), if is_election_running => {
+                    is_election_running = gate_command.is_some();
                     self.handle_gate_command(&mut child, gate_command);
                 }
                 () = self.shared.shutdown.cancelled(), if !child.is_exit_requested => child.request_exit(),
@@ -266,7 +266,7 @@ impl ElectionCommand {
                     // Another process has signalled the child. This process did not request the stop, so
                     // report an ordinary exit.
                     Report::Ended { how: how @ WorkEnd::Stopped, .. }
-                        if !child.is_exit_requested && self.may_work() =>
+                        if !child.is_exit_requested && self.may_run_command() =>
                     {
                         *how = WorkEnd::Exited;
                     }

@@ -20,14 +20,14 @@ use tokio_util::sync::CancellationToken;
 
 use super::link::{ChildOutcome, ChildSettings, FromChild, Link, ToChild};
 use super::relayed::RelayedLeadership;
-use crate::gate::runner::{self, Acquire, ExecOutcome, Obstacle, QuotaSource, Report};
+use crate::gate::runner::{self, Acquire, CpuQuotaSource, ExecOutcome, NotElectedReason, Report};
 use crate::gate::{Election, Gate, Leadership};
 use crate::guardian::{DeadlineSender, StopListener, StopSignalSource};
 use crate::processes;
 
 /// Why a child process cannot run the command that its parent assigns.
 #[derive(Debug, thiserror::Error)]
-pub enum FollowError {
+pub enum ParentRelayError {
     /// The socket to the parent process cannot be set up.
     #[error(transparent)]
     Connection(io::Error),
@@ -50,16 +50,16 @@ pub enum FollowError {
 ///
 /// # Errors
 ///
-/// See [`FollowError`].
+/// See [`ParentRelayError`].
 pub async fn follow_parent(
     socket: UnixStream,
     stops: StopSignalSource,
     deadline_sender: DeadlineSender,
-) -> Result<ExecOutcome, FollowError> {
-    let mut link = Link::new(socket).map_err(FollowError::Connection)?;
-    let Some(ToChild::Begin(settings)) = link.next().await else { return Err(FollowError::ParentGone) };
-    let stops = stops.listen().map_err(FollowError::Signals)?;
-    let relay = ParentRelay::start(*settings, link, deadline_sender).map_err(FollowError::NoThread)?;
+) -> Result<ExecOutcome, ParentRelayError> {
+    let mut link = Link::new(socket).map_err(ParentRelayError::Connection)?;
+    let Some(ToChild::Begin(settings)) = link.next().await else { return Err(ParentRelayError::ParentGone) };
+    let stops = stops.listen().map_err(ParentRelayError::Signals)?;
+    let relay = ParentRelay::start(*settings, link, deadline_sender).map_err(ParentRelayError::NoThread)?;
     relay.follow(stops).await
 }
 
@@ -80,7 +80,7 @@ impl Election for ParentElection {
     }
 
     /// Never completes, because the candidates of a set wait to be elected without a timeout.
-    fn acquire_failure(&self, _: Acquire, _: Duration) -> LocalBoxFuture<'static, Obstacle> {
+    fn acquire_failure(&self, _: Acquire, _: Duration) -> LocalBoxFuture<'static, NotElectedReason> {
         Box::pin(std::future::pending())
     }
 }
@@ -99,7 +99,7 @@ struct ParentRelay {
     /// The term for which the work is running, or is being stopped.
     term: Option<Term>,
     /// Completes when the work has stopped. Set only while the work is being stopped.
-    closed: Option<BoxFuture<'static, ()>>,
+    pending_gate_close: Option<BoxFuture<'static, ()>>,
     /// The runner's reports. The channel needs no bound: each report follows a process exit or a health
     /// check, and is read promptly.
     reports: mpsc::UnboundedReceiver<Report>,
@@ -122,7 +122,7 @@ impl ParentRelay {
         let _raised = processes::replace_open_files_limit(open_files_limit);
         let has_roles = plan.roles.is_some();
         let has_exclusive_quota = Arc::new(AtomicBool::new(has_exclusive_quota));
-        let quota = QuotaSource::Parent(Arc::clone(&has_exclusive_quota));
+        let quota = CpuQuotaSource::Parent(Arc::clone(&has_exclusive_quota));
         let (gate, outcome) = runner::start_with(plan, election, shutdown.clone(), deadline_sender, quota)?;
         let gate = Some(gate);
         Ok(Self {
@@ -133,7 +133,7 @@ impl ParentRelay {
             has_exclusive_quota,
             gate,
             term: None,
-            closed: None,
+            pending_gate_close: None,
             reports,
             outcome,
         })
@@ -141,7 +141,7 @@ impl ParentRelay {
 
     /// Relays messages between the parent and the runner. Returns the outcome once all processes of the
     /// command have exited.
-    async fn follow(mut self, mut stops: StopListener) -> Result<ExecOutcome, FollowError> {
+    async fn follow(mut self, mut stops: StopListener) -> Result<ExecOutcome, ParentRelayError> {
         let mut has_parent = true;
         let mut is_ending = false;
         let mut was_signalled = false;
@@ -150,7 +150,7 @@ impl ParentRelay {
                 biased;
                 Some(report) = self.reports.recv() => self.relay(report),
                 outcome = &mut self.outcome => break outcome?,
-                Some(()) = OptionFuture::from(self.closed.as_mut()) => self.confirm_closed(),
+                Some(()) = OptionFuture::from(self.pending_gate_close.as_mut()) => self.confirm_closed(),
                 message = self.link.next(), if has_parent => {
                     has_parent = message.is_some();
                     self.handle(message.as_ref());
@@ -233,7 +233,7 @@ impl ParentRelay {
     fn renew(&mut self, until: Moment) {
         let claim = self.leadership.extend(clock::now().at, until);
         if let Some(claim) =
-            claim.filter(|claim| claim.sealed && self.term.is_some() && self.closed.is_none())
+            claim.filter(|claim| claim.sealed && self.term.is_some() && self.pending_gate_close.is_none())
         {
             self.relay(Report::RanOut(claim.term));
         }
@@ -242,15 +242,15 @@ impl ParentRelay {
     /// Stops the work of the current term, if there is one. A second call can only bring the kill forward.
     fn stop(&mut self, reason: EndReason) {
         let (Some(gate), Some(_)) = (&mut self.gate, self.term) else { return };
-        if self.closed.is_none() || reason != EndReason::Resigned {
-            let closed = gate.close(reason);
-            self.closed.get_or_insert(closed);
+        if self.pending_gate_close.is_none() || reason != EndReason::Resigned {
+            let pending_gate_close = gate.close(reason);
+            self.pending_gate_close.get_or_insert(pending_gate_close);
             self.leadership.give_up(clock::now().at);
         }
     }
 
     fn confirm_closed(&mut self) {
-        self.closed = None;
+        self.pending_gate_close = None;
         let Some(term) = self.term.take() else { return };
         if self.has_roles {
             self.link.send(&FromChild::Closed(term));

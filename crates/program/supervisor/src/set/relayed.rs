@@ -69,10 +69,10 @@ impl Leadership for RelayedLeadership {
 
     /// Makes a missed soft deadline final. Sends no change notification, because the caller is the only watcher
     /// of the deadlines.
-    fn seal_past_soft(&self, now: Now) -> StopDecision {
+    fn seal_past_soft_deadline(&self, now: Now) -> StopDecision {
         let before = self.update(|claim| match claim.stop_decision(now.at) {
             StopDecision::RanOut => claim.given_up(now.at),
-            StopDecision::Leads | StopDecision::GivenUp => claim,
+            StopDecision::MayContinue | StopDecision::GivenUp => claim,
         });
         before.map_or(StopDecision::GivenUp, |claim| claim.stop_decision(now.at))
     }
@@ -100,7 +100,7 @@ mod tests {
         let name = LeaseName { election: "orders".to_owned(), slot: 0, label: "orders".to_owned() };
         let margins = Margins { stop_grace: Duration::from_secs(3), fence_margin: Duration::from_secs(1) };
         let leadership = RelayedLeadership::new(name, margins);
-        assert_eq!(leadership.seal_past_soft(at(0)), StopDecision::GivenUp, "there is no claim yet");
+        assert_eq!(leadership.seal_past_soft_deadline(at(0)), StopDecision::GivenUp, "there is no claim yet");
         leadership.begin(at(0), 7, at(10).at);
         leadership
     }
@@ -109,19 +109,19 @@ mod tests {
     fn renewal_extends_deadlines_and_wakes_runner() {
         let leadership = leading();
         let changes = leadership.deadline_changes();
-        assert_eq!(leadership.seal_past_soft(at(5)), StopDecision::Leads);
+        assert_eq!(leadership.seal_past_soft_deadline(at(5)), StopDecision::MayContinue);
         assert!(!changes.has_changed().unwrap(), "the runner would wake itself without end");
         let renewed = leadership.extend(at(5).at, at(15).at);
         assert!(changes.has_changed().unwrap());
         assert_eq!(leadership.claim(), renewed);
-        assert_eq!(leadership.seal_past_soft(at(10)), StopDecision::Leads);
+        assert_eq!(leadership.seal_past_soft_deadline(at(10)), StopDecision::MayContinue);
     }
 
     #[test]
     fn renewal_does_not_undo_observed_soft_deadline() {
         let leadership = leading();
-        assert_eq!(leadership.seal_past_soft(at(7)), StopDecision::RanOut);
+        assert_eq!(leadership.seal_past_soft_deadline(at(7)), StopDecision::RanOut);
         assert!(leadership.extend(at(7).at, at(17).at).unwrap().sealed);
-        assert_eq!(leadership.seal_past_soft(at(8)), StopDecision::GivenUp);
+        assert_eq!(leadership.seal_past_soft_deadline(at(8)), StopDecision::GivenUp);
     }
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use quorate_config::once::DEFAULT_HOLD;
-use quorate_supervisor::gate::runner::Obstacle;
+use quorate_config::once::DEFAULT_HOLD_AT_LEAST;
+use quorate_supervisor::gate::runner::NotElectedReason;
 
 use super::health::{Health, has_kill_or_shutdown};
 use super::{Oracle, Verdict};
@@ -28,11 +28,14 @@ pub(super) fn run_once(history: &History, verdict: &mut Verdict) {
                 });
             }
         }
-        if start.obstacle == Some(Obstacle::Holder) {
+        if start.obstacle == Some(NotElectedReason::Holder) {
             // A run that lasts until the next one, or whose lease has yet to expire then, makes that one stand back.
             let is_seen = |run: &Tenure| {
                 let lease = hold_span(history, run);
-                overlap(&(lease.start..(lease.end + history.ttl).max(lease.start + DEFAULT_HOLD)), &waiting)
+                overlap(
+                    &(lease.start..(lease.end + history.ttl).max(lease.start + DEFAULT_HOLD_AT_LEAST)),
+                    &waiting,
+                )
             };
             let is_true = runs.next().is_some() || history.tenures.iter().any(is_seen);
             verdict.check(Oracle::Once, is_true, || format!("{start:?} reports a run that nobody has made"));
@@ -43,7 +46,8 @@ pub(super) fn run_once(history: &History, verdict: &mut Verdict) {
                 .check(Oracle::Once, waiting.end < waiting.start + MAX_WAIT, || format!("{start:?} hangs"));
         }
         if must_succeed(history, start, &waiting) {
-            let is_done = start.obstacle == Some(Obstacle::Holder) || run_of(history, start).is_some();
+            let is_done =
+                start.obstacle == Some(NotElectedReason::Holder) || run_of(history, start).is_some();
             verdict.check(Oracle::Once, is_done, || format!("{start:?} fails with a healthy majority"));
         }
     }
@@ -66,7 +70,7 @@ fn must_succeed(history: &History, start: &JobStart, waiting: &Span) -> bool {
         Health::of_host(history, host).is_healthy(span)
             && !has_kill_or_shutdown(history, with_end, |hit| hit == host)
     };
-    let lately = waiting.start.saturating_sub(DEFAULT_HOLD)..waiting.end;
+    let lately = waiting.start.saturating_sub(DEFAULT_HOLD_AT_LEAST)..waiting.end;
     let mut grants = history.grants.iter().filter(|grant| overlap(&grant.span, &lately));
     is_undisturbed(start.host, waiting)
         && grants.all(|grant| is_undisturbed(grant.host, &(grant.span.start..waiting.end)))

@@ -10,7 +10,7 @@ use quorate_proto::{EndReason, LeasePolicy};
 use quorate_runtime::{JobEnd, RunResult, WorkEvent, WorkHandle, WorkState};
 use quorate_steering::{Directory, Mode, Preference};
 use quorate_supervisor::gate::runner::Acquire;
-pub use quorate_supervisor::gate::runner::Obstacle;
+pub use quorate_supervisor::gate::runner::NotElectedReason;
 use tokio::runtime::Handle;
 use tokio::time::sleep;
 use tracing::info;
@@ -33,7 +33,7 @@ pub struct Job {
 }
 
 /// Returns why the job has not run here; `None` if it has, or if the process was asked to end.
-pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<Obstacle> {
+pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<NotElectedReason> {
     let world = &process.world;
     let began = time::now();
     let index = world.history().job_starts.len();
@@ -66,14 +66,15 @@ pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<Obstacle> {
         biased;
         () = process.shutdown.cancelled() => (None, None),
         run = runs.recv() => (run, None),
-        obstacle = wait_for_acquire_failure(acquire, once::DEFAULT_HOLD, vec![contender]) => (None, Some(obstacle)),
+        obstacle = wait_for_acquire_failure(acquire, once::DEFAULT_HOLD_AT_LEAST, vec![contender]) => (None, Some(obstacle)),
     };
     drop(runs);
     info!(job.number, ?obstacle, "the wait of the job ends");
     world.history().job_starts[index].span.end = time::now();
     world.history().job_starts[index].obstacle = obstacle;
     if let Some(run) = run {
-        let hold = acquire.min_hold_after_wait(time::now().saturating_sub(began), once::DEFAULT_HOLD);
+        let hold =
+            acquire.min_hold_after_wait(time::now().saturating_sub(began), once::DEFAULT_HOLD_AT_LEAST);
         run_and_hold(&process, &handle, run, job.duration, hold).await;
     }
     let has_left = set.end();

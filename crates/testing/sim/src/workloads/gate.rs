@@ -133,7 +133,7 @@ pub(super) async fn work_until_soft_deadline(holding: &TenureRecorder<'_>, handl
         let now = clock::now().at;
         holding.record_work(claim.remaining(now), claim.is_before_soft_deadline(now));
         match claim.stop_decision(now) {
-            StopDecision::Leads => sleep(WORK_INTERVAL.min(claim.soft.observer_elapsed(now))).await,
+            StopDecision::MayContinue => sleep(WORK_INTERVAL.min(claim.soft.observer_elapsed(now))).await,
             StopDecision::GivenUp => sleep(WORK_INTERVAL).await,
             StopDecision::RanOut => return,
         }

@@ -61,7 +61,7 @@ fn candidate_ignores_notifications_for_other_elections() {
 }
 
 #[test]
-fn rollout_broadcasts_only_with_legacy_candidate() {
+fn rollout_notifies_all_elections_only_if_old_version_candidate_exists() {
     for has_earlier in [false, true] {
         run(async |world| {
             let mut deployment = install_deployment(world, 1, Strategy::Default).await;
@@ -97,7 +97,7 @@ fn rollout_succeeds_with_full_shared_request_list() {
 }
 
 #[test]
-fn rollout_switchover_is_restored_until_expiry() {
+fn deleted_rollout_switchover_request_is_rewritten_until_expiry() {
     run(async |world| {
         let mut deployment = install_deployment(world, 1, Strategy::Default).await;
         deployment.roll_out(GOOD);
@@ -158,7 +158,7 @@ fn full_history_does_not_cause_repeated_writes() {
 
 /// In a wave of rollouts, voters drop the end of a switchover before all bystanders have read it.
 #[test]
-fn bystander_does_not_restore_ended_switchover() {
+fn candidate_does_not_restore_switchover_request_of_other_election() {
     run(async |world| {
         let request = r#"{"number":1,"wish":{"to":"1","identity":"a","term":7,"by":"ann"}}"#;
         let list = format!(

@@ -25,7 +25,7 @@ fn assert_churn(expected: usize, script: impl AsyncFnOnce(&Arc<World>)) {
 }
 
 #[test]
-fn evictions_count_after_rollout_without_trials() {
+fn pod_evictions_count_as_churn_after_rollout_without_trials() {
     assert_churn(4, async |world| {
         let mut deployment = Deployment::new(world, 3, Strategy::Default);
         deployment.turn_trials_off();
@@ -40,7 +40,7 @@ fn evictions_count_after_rollout_without_trials() {
 
 #[test]
 #[ignore = "takes long"]
-fn stalled_rollout_counts_crash_and_evictions() {
+fn stalled_rollout_counts_crash_and_evictions_as_churn() {
     assert_churn(1 + 3, async |world| {
         let mut deployment = install_deployment(world, 2, Strategy::Default).await;
         deployment.roll_out(CRASHES);

@@ -20,7 +20,7 @@ async fn settled_locks(process: &Process) -> Vec<Lock> {
 }
 
 #[test]
-fn all_holders_detect_stalled_clock_even_after_poller_releases() {
+fn all_locks_detect_stalled_clock_even_after_polling_lock_is_released() {
     for lookout_ends in [false, true] {
         run_program_on_joined_voters(async move |process| {
             let mut locks = settled_locks(&process).await;

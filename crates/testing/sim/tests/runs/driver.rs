@@ -107,7 +107,7 @@ fn leader_renews_verifies_and_hands_over_on_shutdown() {
 }
 
 #[test]
-fn lapse_counts_as_loss_despite_immediate_shutdown() {
+fn lease_expiry_is_recorded_in_metrics_despite_immediate_shutdown() {
     let give_ups: [fn(&Candidate); 2] = [|it| it.shutdown.cancel(), |it| it.control.stop_campaigning()];
     for give_up in give_ups {
         run_program(async move |process| {

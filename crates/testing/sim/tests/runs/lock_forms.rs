@@ -30,7 +30,7 @@ fn hung_holder_loses_lock_after_promised_time() {
 }
 
 #[test]
-fn concurrent_tries_fill_all_slots() {
+fn concurrent_lock_attempts_fill_all_slots() {
     run_program_on_joined_voters(async |process| {
         let tries = [(); 3].map(|()| connect(&process).lock(NAME).limit(3).try_take());
         let mut slots: Vec<_> = join_all(tries).await.iter().flatten().map(Lock::slot).collect();

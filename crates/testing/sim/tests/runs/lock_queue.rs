@@ -119,7 +119,7 @@ fn tasks_queue_locally_in_order_and_see_holder() {
 }
 
 #[test]
-fn dead_waiter_is_skipped_despite_foreign_key_at_queue_voter() {
+fn dead_waiter_is_skipped_despite_non_quorate_key_on_queue_server() {
     for fault in [Fault::Kill(1), Fault::Stall(1)] {
         run(async |world| {
             set_foreign_key(world, 0, NAME);
@@ -133,7 +133,7 @@ fn dead_waiter_is_skipped_despite_foreign_key_at_queue_voter() {
 }
 
 #[test]
-fn waiters_keep_order_when_holder_lacks_queue_voter() {
+fn waiters_keep_order_when_holder_cannot_reach_voter_storing_queue() {
     run(async |world| {
         break_links(world, links(0, 0), LinkFault::Reset, NEVER);
         let holder = holder_and_waiters(world, 1, 7).await;
@@ -148,7 +148,7 @@ fn waiters_keep_order_when_holder_lacks_queue_voter() {
 }
 
 #[test]
-fn newcomer_skips_no_waiter_when_holder_lacks_queue_voter() {
+fn new_waiter_evicts_nobody_when_holder_cannot_reach_voter_storing_queue() {
     for max_wait in 1..8 {
         run(async |world| {
             break_links(world, links(0, 0), LinkFault::Reset, NEVER);

@@ -10,7 +10,7 @@ use quorate_proto::EndReason;
 use super::*;
 
 #[test]
-fn single_try_succeeds_with_distant_voters() {
+fn single_lock_attempt_succeeds_with_high_latency_voters() {
     run_program_on_joined_voters(async |process| {
         // Meanwhile the voters show the attempt's own grants.
         process.world.network.set_one_way_ms(20);
@@ -26,7 +26,7 @@ fn single_try_succeeds_with_distant_voters() {
 
 /// The process may end as soon as the release returns, and what it has not sent by then is lost.
 #[test]
-fn release_quorum_excludes_voter_with_foreign_key() {
+fn release_quorum_excludes_voter_with_lease_key_from_other_program() {
     run_program_on_joined_voters(async |process| {
         let world = &process.world;
         set_foreign_key(world, 2, NAME);
@@ -93,7 +93,7 @@ fn voter_within_timeout_is_not_reported_missing() {
 }
 
 #[test]
-fn joining_voters_fail_try_but_not_waiting_lock() {
+fn on_newly_started_voters_try_take_fails_but_take_waits() {
     run_program(async |process| {
         let voters = connect(&process);
         let refused = timeout(100 * MS, voters.lock(NAME).try_take_explained()).await.unwrap().unwrap_err();
@@ -137,7 +137,7 @@ fn busy_lock_does_not_starve_others_in_group() {
 }
 
 #[test]
-fn burst_of_tries_survives_process_stall() {
+fn burst_of_lock_attempts_survives_process_stall() {
     // From some point on nobody queues any more.
     for stalls_after in [20, 40, 70] {
         run_program_on_joined_voters(async move |process| {

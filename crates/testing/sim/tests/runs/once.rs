@@ -1,7 +1,7 @@
 //! A job with `--once` runs once, and no host reports a run that nobody has made.
 
 use quorate_sim::oracles::{Oracle, Verdict};
-use quorate_sim::workloads::cron::{Job, Obstacle, exec_once};
+use quorate_sim::workloads::cron::{Job, NotElectedReason, exec_once};
 
 use super::*;
 
@@ -13,7 +13,7 @@ fn start(world: &Arc<World>, host: usize, job: Job) -> Arc<Process> {
     })
 }
 
-async fn obstacle(world: &Arc<World>, host: usize, job: Job) -> Option<Obstacle> {
+async fn obstacle(world: &Arc<World>, host: usize, job: Job) -> Option<NotElectedReason> {
     result_of(world, host, |process| exec_once(process, job)).await
 }
 
@@ -32,7 +32,7 @@ fn run_on_joined_voters(script: impl AsyncFnOnce(&Arc<World>)) -> History {
 }
 
 #[test]
-fn partitioned_host_skips_job_on_history_or_renewals() {
+fn partitioned_host_skips_job_if_history_or_renewals_show_other_run() {
     // At the end of the hold there are too few renewals left.
     for (delay, has_history) in [(29 * SECOND, true), (3 * SECOND, false)] {
         run_on_joined_voters(async |world| {
@@ -42,7 +42,7 @@ fn partitioned_host_skips_job_on_history_or_renewals() {
             if !has_history {
                 assert_eq!(world.redis(2, &["DEL", "quorate:memory:notes:history:singles"]), ":1\r\n");
             }
-            assert_eq!(obstacle(world, 1, JOB).await, Some(Obstacle::Holder));
+            assert_eq!(obstacle(world, 1, JOB).await, Some(NotElectedReason::Holder));
         });
     }
 }
@@ -87,7 +87,7 @@ fn completed_run_is_not_repeated_after_outage() {
         start(world, 0, JOB);
         sleep(2 * TTL).await;
         break_links(world, links(1, None), LinkFault::Reset, 15 * SECOND);
-        assert_eq!(obstacle(world, 1, JOB).await, Some(Obstacle::Holder));
+        assert_eq!(obstacle(world, 1, JOB).await, Some(NotElectedReason::Holder));
     });
 }
 
@@ -100,14 +100,14 @@ fn crashed_run_after_outage_fails_without_repeat() {
             sleep(crashes_after).await;
             Fault::Kill(0).inject(world, MS);
             break_links(world, Links::ALL, LinkFault::Reset, 15 * SECOND);
-            assert_eq!(obstacle(world, 1, JOB).await, Some(Obstacle::Other));
+            assert_eq!(obstacle(world, 1, JOB).await, Some(NotElectedReason::Other));
         });
     }
 }
 
 #[test]
 fn crashed_job_can_rerun_after_lease_expiry() {
-    for (delay, expected) in [(TTL / 2, Some(Obstacle::Holder)), (TTL + SECOND, None)] {
+    for (delay, expected) in [(TTL / 2, Some(NotElectedReason::Holder)), (TTL + SECOND, None)] {
         run_on_joined_voters(async |world| {
             start(world, 0, Job { duration: TTL, ..JOB });
             sleep(3 * SECOND).await;
@@ -125,7 +125,7 @@ fn crashed_run_is_not_repeated_under_partial_partition() {
         start(world, 0, JOB);
         sleep(100 * MS).await;
         Fault::Kill(0).inject(world, MS);
-        assert_eq!(obstacle(world, 1, JOB).await, Some(Obstacle::Other));
+        assert_eq!(obstacle(world, 1, JOB).await, Some(NotElectedReason::Other));
     });
 }
 
@@ -149,13 +149,13 @@ fn minority_grant_of_dead_rival_does_not_prevent_run() {
 fn job_gives_up_after_20_seconds_without_voters() {
     run(async |world| {
         break_links(world, Links::ALL, LinkFault::Reset, NEVER);
-        assert_eq!(obstacle(world, 0, JOB).await, Some(Obstacle::NoQuorum));
+        assert_eq!(obstacle(world, 0, JOB).await, Some(NotElectedReason::NoQuorum));
         assert!((19 * SECOND..21 * SECOND).contains(&time::now()));
     });
 }
 
 #[test]
-fn late_job_releases_before_next_minute() {
+fn job_delayed_by_outage_releases_lock_before_next_cron_minute() {
     run(async |world| {
         break_links(world, Links::ALL, LinkFault::Reset, 19 * SECOND);
         assert_eq!(obstacle(world, 0, JOB).await, None);
@@ -205,7 +205,7 @@ fn late_release_is_not_mistaken_for_failed_attempt() {
             // Before its entry in the history.
             Fault::Kill(0).inject(world, MS);
         };
-        assert_eq!(tokio::join!(obstacle(world, 1, JOB), killing).0, Some(Obstacle::Other));
+        assert_eq!(tokio::join!(obstacle(world, 1, JOB), killing).0, Some(NotElectedReason::Other));
     });
 }
 

@@ -320,7 +320,7 @@ fn pause_all_completes_despite_busy_lock() {
 }
 
 #[test]
-fn only_sole_author_can_shorten_pause() {
+fn pause_can_be_shortened_only_if_nobody_else_also_paused() {
     for (pauses, leases) in [
         (&[(HOUR, "migration"), (SECOND, "backup")][..], 1),
         (&[(HOUR, "migration"), (2 * HOUR, "backup"), (SECOND, "backup")], 1),

@@ -121,7 +121,7 @@ fn member_with_different_shards_respects_switchover() {
 }
 
 #[test]
-fn lower_priority_returns_shard_won_while_lists_differed() {
+fn shard_returns_to_higher_priority_member_that_lists_shard_again() {
     let both = || vec![NAME.to_owned(), "other".to_owned()];
     run(async |world| {
         let files = [(); 2].map(|()| watch::Sender::new(both()));
@@ -140,7 +140,7 @@ fn lower_priority_returns_shard_won_while_lists_differed() {
 
 /// No poll has shown the name free in between, so the higher priority is the last leader that it has seen.
 #[test]
-fn lower_priority_returns_shard_won_by_release_notification() {
+fn shard_acquired_on_release_notification_returns_to_higher_priority_member() {
     let names = |names: &[&str]| names.iter().map(ToString::to_string).collect::<Vec<_>>();
     run(async |world| {
         let files = [(); 2].map(|()| watch::Sender::new(names(&[NAME, "other", "old"])));

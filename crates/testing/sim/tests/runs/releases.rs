@@ -127,7 +127,7 @@ async fn delay_of_last_release(world: &World, leader: &Process) -> Duration {
 }
 
 #[test]
-fn nearby_quorum_is_released_first_despite_temporary_latency() {
+fn release_goes_to_quorum_before_remaining_voters_despite_temporary_latency() {
     run(async |world| {
         world.network.set_one_way_ms(0);
         let leader = leader_and_standbys(world, 0).await;

@@ -42,7 +42,7 @@ fn renewal_on_dead_connection_is_resent() {
 
 /// The limit of the third promise: the holder cannot tell this term from that of a newer leader.
 #[test]
-fn higher_term_at_only_spare_voter_forces_reelection() {
+fn leader_needs_reelection_if_quorum_depends_on_voter_with_higher_term() {
     let history = run(async |world| {
         let_voters_join(world).await;
         let confirm = world.network.next_request(Links::ALL, "confirm");

@@ -85,7 +85,7 @@ fn voter_rejoin_wait_starts_when_stalled_candidate_resumes() {
 }
 
 #[test]
-fn pause_stops_recovered_lease() {
+fn pause_ends_leadership_that_survived_restart_of_only_voter() {
     let history = run_with_voters(1, async |world| {
         leader_and_standbys(world, 1).await;
         restart_empty(world, 0);

@@ -136,6 +136,6 @@ fn single_voter_restart_moves_no_shard() {
 
 #[test]
 #[ignore = "takes long"]
-fn shards_recover_while_waiting_for_admission() {
+fn shards_recover_while_waiting_in_request_queue_after_voter_restart() {
     restart_only_voter_under(600, 1);
 }

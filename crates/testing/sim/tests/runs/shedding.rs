@@ -95,7 +95,7 @@ fn overload_keeps_most_leases_and_defers_reelection() {
 }
 
 #[test]
-fn shed_lease_reports_loss_and_release() {
+fn lease_dropped_under_overload_reports_loss_and_release() {
     run_program_on_joined_voters(async |process| {
         let (_set, leases) = overloaded(&process).await;
         let give_up = async |lease: &Lease| {

@@ -37,7 +37,7 @@ async fn crash_while_holding(world: &Arc<World>, accounts: Range<usize>) {
 }
 
 #[test]
-fn try_after_remote_crash_reports_retry_time() {
+fn lock_attempt_after_holder_crash_on_other_host_reports_retry_time() {
     run(async |world| {
         crash_while_holding(world, 0..1).await;
         sleep(TTL + SECOND).await;
@@ -54,7 +54,7 @@ fn try_after_remote_crash_reports_retry_time() {
 }
 
 #[test]
-fn second_lock_all_try_succeeds_after_remote_crash() {
+fn second_lock_all_attempt_succeeds_after_holder_crash_on_other_host() {
     run(async |world| {
         let try_all =
             async |process: Arc<Process>| connect(&process).lock_all(ACCOUNTS).try_take().await.map(drop);
@@ -88,7 +88,7 @@ fn lock_all_watches_later_locks_while_awaiting_first() {
 }
 
 #[test]
-fn cancelled_wait_counts_toward_next_try() {
+fn time_spent_in_cancelled_lock_wait_counts_toward_next_attempt() {
     run(async |world| {
         crash_while_holding(world, 0..1).await;
         result_of(world, TRY_HOST, async |process| {
@@ -157,7 +157,7 @@ fn retry_succeeds_after_two_ttls_with_dead_and_restarted_voter() {
 }
 
 #[test]
-fn single_try_succeeds_with_one_restarted_voter() {
+fn single_lock_attempt_succeeds_with_one_restarted_voter() {
     run(async |world| {
         let_voters_join(world).await;
         restart_empty(world, 0);
@@ -167,7 +167,7 @@ fn single_try_succeeds_with_one_restarted_voter() {
 }
 
 #[test]
-fn long_ttl_lock_needs_only_equally_old_voters() {
+fn lock_succeeds_once_voter_data_is_older_than_requested_ttl() {
     run(async |world| {
         try_once(world, "short", TTL).await.unwrap_err();
         sleep(TTL + TTL / 20).await;

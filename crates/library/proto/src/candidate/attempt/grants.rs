@@ -76,7 +76,7 @@ impl Grants {
     }
 
     /// Voters that may hold the ballot.
-    pub(super) fn not_denied(&self) -> VoterSet {
+    pub(super) fn voters_that_may_hold_ballot(&self) -> VoterSet {
         self.requested_voters.without(self.denied)
     }
 
@@ -118,14 +118,15 @@ impl Grants {
     /// When the attempt asks all voters instead of a bare quorum. The delay is at most half the timeout, so that
     /// responses can arrive in time even if the round trip was overestimated.
     pub(super) fn hedge_at(&self, voters: &Voters, started_at: Moment) -> Moment {
-        let round_trips = if self.is_contested() { CONTENDED_HEDGE_ROUND_TRIPS } else { HEDGE_ROUND_TRIPS };
+        let round_trips =
+            if self.was_triggered_by_release() { CONTENDED_HEDGE_ROUND_TRIPS } else { HEDGE_ROUND_TRIPS };
         let delay = voters.round_trip() * round_trips;
         started_at.plus(delay.min(voters.timeout() / 2))
     }
 
     /// Until when to wait for silent voters after a refusal; `None`: until the phase ends.
     pub(super) fn deadline_after_refusal(&self, voters: &Voters, started_at: Moment) -> Option<Moment> {
-        let wins_tie_break = self.is_contested() && !self.loses_tie_break();
+        let wins_tie_break = self.was_triggered_by_release() && !self.loses_tie_break();
         let round_trips =
             if wins_tie_break { SPLIT_VOTE_WINNER_ROUND_TRIPS } else { WAIT_AFTER_REFUSAL_ROUND_TRIPS };
         self.has_rivals.then(|| started_at.plus(voters.round_trip() * round_trips))
@@ -145,8 +146,9 @@ impl Grants {
     ) -> Result<VoterSet, AttemptFailure> {
         let list = voters.list().for_leases();
         // A voter that refused is asked again once it is known to be free.
-        let tried = self.not_denied().with(self.plan.skipped_voters);
-        let available = grantable_voters(voters, now).intersection(list.deciding()).without(tried);
+        let tried = self.voters_that_may_hold_ballot().with(self.plan.skipped_voters);
+        let available =
+            grantable_voters(voters, now).intersection(list.voters_counted_for_quorum()).without(tried);
         let has_waited =
             self.deadline_after_refusal(voters, started_at).is_some_and(|end| end.is_at_or_before(now));
         let possible_grants = if has_waited {
@@ -171,7 +173,7 @@ impl Grants {
         let granted_or_pending = self.granted_or_pending();
         if self.requests_first_voter_alone() && self.granted.is_empty() {
             available.take(usize::from(granted_or_pending.is_empty())).collect()
-        } else if !self.is_contested() && granted_or_pending.len() > self.granted.len() {
+        } else if !self.was_triggered_by_release() && granted_or_pending.len() > self.granted.len() {
             // Wait for the responses in flight: the candidate that reached one voter first usually reached
             // the other voters first, too.
             VoterSet::EMPTY
@@ -180,12 +182,12 @@ impl Grants {
         }
     }
 
-    fn is_contested(&self) -> bool {
+    fn was_triggered_by_release(&self) -> bool {
         self.plan.release.is_some()
     }
 
     fn requests_first_voter_alone(&self) -> bool {
-        self.is_contested() && !self.plan.is_queue_turn
+        self.was_triggered_by_release() && !self.plan.is_queue_turn
     }
 
     /// Whether this candidate loses the tie-break: a refusing voter precedes all granting voters in the list. If the
@@ -197,7 +199,7 @@ impl Grants {
     }
 
     fn has_lost_race(&self) -> bool {
-        self.is_contested() && self.loses_tie_break() && self.granted_or_pending().is_empty()
+        self.was_triggered_by_release() && self.loses_tie_break() && self.granted_or_pending().is_empty()
     }
 
     /// The voters that are expected to become free, because the last holder or a losing rival is releasing

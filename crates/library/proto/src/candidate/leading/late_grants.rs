@@ -51,9 +51,9 @@ impl PostponedGrants {
 /// was known at `verified`. The whole granting quorum acknowledged a request sent at that instant, so no newer
 /// leadership was complete when the record was read (the condition for adopting, protocol.md §4.7).
 pub(super) fn remaining_voters(cx: &Context<'_>, attempt: &Attempt, verified: Moment) -> VoterSet {
-    let known = cx
-        .voters
-        .matching(|tracked| tracked.known_since().is_some_and(|since| since.is_at_or_before(verified)));
+    let known = cx.voters.matching(|tracked| {
+        tracked.last_update_received_at().is_some_and(|since| since.is_at_or_before(verified))
+    });
     grantable_voters(cx.voters, cx.now())
         .intersection(known)
         .without(attempt.requested_voters().with(attempt.plan().skipped_voters))

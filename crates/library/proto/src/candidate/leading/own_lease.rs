@@ -22,7 +22,7 @@ struct HoldStatus {
 
 /// The latest responses of one voter. They are kept even when the voter stops counting for the lease.
 #[derive(Clone, Copy, Debug, Default)]
-struct Responses {
+struct LatestVoterResponses {
     /// Whether the voter last reported the lease as held or as lost. `None` if the ballot has never held the voter.
     hold_status: Option<HoldStatus>,
     /// When the latest acknowledged confirm was sent.
@@ -37,7 +37,7 @@ pub(in crate::candidate) struct OwnLease {
     ledger: Ledger,
     /// The end of the lease's validity, which never moves earlier.
     until: Moment,
-    responses: Box<[Responses]>,
+    responses: Box<[LatestVoterResponses]>,
     /// Voters that may store this lease and so need a release, because a grant or an adopt request was sent to them.
     may_hold: VoterSet,
     planted: Mutation,
@@ -51,7 +51,7 @@ impl OwnLease {
             term,
             ledger: Ledger::new(cx.voters.list(), cx.planted()),
             until: verified.plus(cx.validity()),
-            responses: cx.voters.indices().map(|_| Responses::default()).collect(),
+            responses: cx.voters.indices().map(|_| LatestVoterResponses::default()).collect(),
             may_hold: attempt.requested_voters(),
             planted: cx.planted(),
         };
@@ -196,7 +196,7 @@ impl OwnLease {
         }
     }
 
-    fn voters_with(&self, predicate: impl Fn(&Responses) -> bool) -> VoterSet {
+    fn voters_with(&self, predicate: impl Fn(&LatestVoterResponses) -> bool) -> VoterSet {
         (0..self.responses.len()).filter(|&voter| predicate(&self.responses[voter])).collect()
     }
 }

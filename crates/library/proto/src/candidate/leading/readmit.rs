@@ -32,7 +32,7 @@ enum ReadmissionStep {
 pub(super) struct Readmission {
     /// Voters whose re-admission has already triggered an immediate renewal. Each voter triggers only one, so that a
     /// client that keeps writing to voters cannot cause endless renewals.
-    expedited_for: VoterSet,
+    voters_that_triggered_renewal: VoterSet,
 }
 
 impl Readmission {
@@ -58,10 +58,10 @@ impl Readmission {
     /// Schedules the confirms that must precede a voter's adoption. The first time they are sent at once: a
     /// leader that holds a bare quorum may be about to lose a voter, and could then never adopt another.
     fn confirm_soon(&mut self, cx: &Context<'_>, renewals: &mut Renewals, voter: VoterIndex, seen: Moment) {
-        if self.expedited_for.contains(voter) {
+        if self.voters_that_triggered_renewal.contains(voter) {
             renewals.renew_soon(cx);
         } else {
-            self.expedited_for.insert(voter);
+            self.voters_that_triggered_renewal.insert(voter);
             // Renew strictly after the voter's record was seen: only then does the renewal prove that no newer leader
             // wrote it.
             renewals.renew_by(seen.plus(Duration::from_nanos(1)).latest(cx.now()));

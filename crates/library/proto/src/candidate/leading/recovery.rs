@@ -35,7 +35,7 @@ pub(super) enum Recovery {
 
 impl Recovery {
     /// Whether this candidate may recover a lease at all.
-    pub(super) fn applies(voters: &Voters) -> bool {
+    pub(super) fn is_allowed(voters: &Voters) -> bool {
         let settings = voters.settings();
         let planted = voters.planted();
         (voters.list().active_voters().len() == 1 || planted.has(Bug::RecoveryWithSeveralVoters))
@@ -90,7 +90,7 @@ pub(super) fn refusal_reason(
 
     let is_same_server = observed.run.process == before.run.process
         || observed.uptime.is_some_and(|uptime| uptime <= unseen + UPTIME_ROUNDING);
-    let clocks_agree = tracked.clock.has_agreed_since(renewed, reading);
+    let clocks_agree = tracked.clock.has_matched_host_clock_since(renewed, reading);
     // A rival has at least half this TTL, and waits for as long before it uses new data.
     let is_brief = outage < cx.validity() / 2;
     let rules = [

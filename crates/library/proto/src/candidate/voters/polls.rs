@@ -109,7 +109,7 @@ impl Polls {
         self.in_flight.contains(&sent)
     }
 
-    pub fn is_within_limit(&self) -> bool {
+    pub fn is_within_in_flight_limit(&self) -> bool {
         self.in_flight.len() <= MAX_IN_FLIGHT
     }
 

@@ -117,7 +117,7 @@ impl VoterTracker {
 
     /// When the newest information arrived that a grant would rely on: the record's version, or a release
     /// notification.
-    pub fn known_since(&self) -> Option<Moment> {
+    pub fn last_update_received_at(&self) -> Option<Moment> {
         let notified = self.notified_release().map(|release| release.received);
         notified.into_iter().chain(self.record().map(|watch| watch.since)).reduce(Moment::latest)
     }
@@ -225,7 +225,7 @@ impl VoterTracker {
     }
 
     /// Initialises the tracker with the instance and age of the voter's data that other elections of the process have seen.
-    pub fn inherit(&mut self, incarnation: Incarnation) {
+    pub fn inherit_incarnation(&mut self, incarnation: Incarnation) {
         self.incarnation = Some(incarnation);
         self.high_water = Some(VersionHighWaterMark { instance: incarnation.instance, version: 0 });
     }

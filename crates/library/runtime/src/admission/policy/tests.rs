@@ -41,7 +41,7 @@ impl Leaders {
 }
 
 #[test]
-fn third_renewal_batch_starts_after_max_yields() {
+fn third_concurrent_renewal_batch_waits_for_bounded_number_of_yields() {
     let mut leaders = Leaders::new();
     let sizes: Vec<_> = (0..19).map(|_| leaders.start_batch(0, Duration::ZERO).run.len()).collect();
     assert_eq!(sizes, [&[50, 50][..], &[0; 16], &[50]].concat());
@@ -64,7 +64,7 @@ fn stall_shrinks_renewal_batches_without_shedding() {
 }
 
 #[test]
-fn shed_leaders_get_minimum_share_and_spare_capacity() {
+fn leaders_shed_under_overload_still_get_some_renewals() {
     let mut leaders = Leaders::new();
     leaders.finish_batch(1);
     let batch = leaders.finish_batch(4);

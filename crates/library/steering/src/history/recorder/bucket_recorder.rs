@@ -15,7 +15,7 @@ use super::tallies::{ChurnTrackers, new_tenure};
 use crate::churn::pods::PodStarts;
 use crate::history::bucket::Bucket;
 use crate::history::query::{READ_DELAY, read_other_buckets};
-use crate::history::retention::{removals, repairs, take_excess};
+use crate::history::retention::{removal_writes, repair_writes, take_excess};
 use crate::history::{StoredTenure, has_end, parse_tenures, with_inferred_ends};
 use crate::notes::election_of;
 use crate::notes::store::{NoteStore, Responses};
@@ -49,7 +49,7 @@ pub(super) struct BucketRecorder {
     /// The history notes of `elections`, kept to repair voters that lose them.
     known: Vec<Note>,
     /// The names of the `known` history entries that no voter had at the last repair.
-    restored: BTreeSet<String>,
+    restored_note_names: BTreeSet<String>,
     /// The history entries about `elections` that other processes have written to another bucket.
     other_bucket_notes: Vec<Note>,
     /// The single elections whose history has not been looked up in other buckets yet.
@@ -72,7 +72,7 @@ impl BucketRecorder {
 
     pub(super) fn add(&mut self, bucket: Bucket, handle: SteeringHandle) {
         let election = handle.candidate_info().election.clone();
-        if bucket == Bucket::Singles {
+        if bucket == Bucket::SingleElections {
             self.pending_lookups.insert(election.clone());
         }
         self.churn_trackers.for_election(&election);
@@ -108,17 +108,17 @@ impl BucketRecorder {
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, Some(term)) => {
                 let mut tenure =
-                    new_tenure(handle, &info.leading(term), handle.start_of(term).unwrap_or(wall_us));
+                    new_tenure(handle, &info.leading(term), handle.term_start_us(term).unwrap_or(wall_us));
                 tenure.revision.clone_from(&info.revision);
                 tenure.nobody_led_ms =
-                    handle.gap_before(term).map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0);
+                    handle.leaderless_time_before(term).map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0);
                 self.own_tenures.insert((info.election.clone(), term), tenure.clone());
                 self.churn_trackers.for_election(&info.election).record_observed(tenure.clone());
                 self.queue(tenure);
             }
             (ElectionEventKind::Released | ElectionEventKind::Lost, Some(term)) => {
                 let Some(mut led) = self.own_tenures.remove(&(info.election.clone(), term)) else { return };
-                let end = handle.end_of(term).map(|end| (end.to_us, Some(end.why), end.by, end.run));
+                let end = handle.ended_term(term).map(|end| (end.to_us, Some(end.why), end.by, end.run));
                 let (to_us, why, by, run) =
                     end.unwrap_or((wall_us, event.reason, None, RunResult::default()));
                 led.to = Some(rfc3339(to_us));
@@ -185,7 +185,7 @@ impl BucketRecorder {
         let written: Vec<_> = elected.iter().map(Tenure::note).collect();
         elected.retain(|tenure| tenure.to.is_none());
         let stored: BTreeSet<_> = responses.notes().map(|note| &note.name).collect();
-        if bucket == Bucket::Singles {
+        if bucket == Bucket::SingleElections {
             self.prune_cache(&stored, &written);
         }
         let all = responses.notes().chain(&self.known);
@@ -205,12 +205,12 @@ impl BucketRecorder {
         }
         // Do not reread a full bucket: a missing leadership may have been evicted, and would never appear.
         let has_room =
-            bucket == Bucket::Singles || responses.iter().all(|(_, notes)| notes.len() < MAX_NOTES);
+            bucket == Bucket::SingleElections || responses.iter().all(|(_, notes)| notes.len() < MAX_NOTES);
         if !has_room {
             self.churn_trackers.on_full_bucket();
         }
         self.reads_since_event += 1;
-        let max_rereads = if bucket == Bucket::Singles { MAX_REREADS } else { MAX_SET_REREADS };
+        let max_rereads = if bucket == Bucket::SingleElections { MAX_REREADS } else { MAX_SET_REREADS };
         let is_late =
             self.publish_history(history, &elected) && has_room && self.reads_since_event <= max_rereads;
         // The leader rewrites history entries that voters have lost. A paused election has no leader, so every
@@ -232,17 +232,21 @@ impl BucketRecorder {
         // The next call follows soon.
         if should_repair && elected.is_empty() {
             note_store
-                .repair(key, &responses, |notes| repairs(&self.known, &surplus, notes, bucket.capacity()))
+                .repair(key, &responses, |notes| {
+                    repair_writes(&self.known, &surplus, notes, bucket.capacity())
+                })
                 .await;
             let missing = self.known.iter().filter(|note| !stored.contains(&note.name));
-            self.restored = missing.map(|note| note.name.clone()).collect();
-        } else if bucket != Bucket::Singles {
-            note_store.repair(key, &responses, |notes| removals(&surplus, notes)).await;
+            self.restored_note_names = missing.map(|note| note.name.clone()).collect();
+        } else if bucket != Bucket::SingleElections {
+            note_store.repair(key, &responses, |notes| removal_writes(&surplus, notes)).await;
         } else if !written.is_empty() {
             // Copy the older history from other buckets now. Once other candidates see this leader's entry,
             // they stop looking there.
             let past: Vec<_> = self.other_bucket_notes.iter().filter(|note| has_end(note)).cloned().collect();
-            note_store.repair(key, &responses, |notes| repairs(&past, &[], notes, bucket.capacity())).await;
+            note_store
+                .repair(key, &responses, |notes| repair_writes(&past, &[], notes, bucket.capacity()))
+                .await;
         }
         self.due = wait.map(|wait| clock::now().at.plus(wait));
     }
@@ -250,13 +254,17 @@ impl BucketRecorder {
     /// How many leaderships of each election the recorder keeps.
     fn tenures_per_election(&self, bucket: Bucket) -> usize {
         let share = MAX_SINGLE_ELECTION_TENURES / self.elections.len().max(1);
-        if bucket == Bucket::Singles { share.clamp(MAX_PER_ELECTION, MAX_NOTES) } else { MAX_PER_ELECTION }
+        if bucket == Bucket::SingleElections {
+            share.clamp(MAX_PER_ELECTION, MAX_NOTES)
+        } else {
+            MAX_PER_ELECTION
+        }
     }
 
     /// Writes the pending history entries, and returns the stored entries of each voter that responds.
     async fn exchange(&self, note_store: &NoteStore, bucket: Bucket, grace: Duration) -> Responses {
         let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
-        if bucket != Bucket::Singles {
+        if bucket != Bucket::SingleElections {
             return note_store
                 .exchange_within(|scope| bucket.key(scope, &Selection::All), &notes, grace)
                 .await;
@@ -269,18 +277,18 @@ impl BucketRecorder {
     }
 
     /// Forgets evicted history entries, and cancels lookups in other buckets that are no longer needed.
-    /// `stored` names the entries in [`Bucket::Singles`].
+    /// `stored` names the entries in [`Bucket::SingleElections`].
     fn prune_cache(&mut self, stored: &BTreeSet<&String>, written: &[Note]) {
         // Forget an entry that is still missing after a repair, because the voters have evicted it. But if its
         // election has fewer entries than voters always keep, the repair has failed and is retried.
-        let restored = std::mem::take(&mut self.restored);
+        let restored_note_names = std::mem::take(&mut self.restored_note_names);
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         for (_, election) in stored.iter().filter_map(|name| name.split_once(' ')) {
             *counts.entry(election).or_default() += 1;
         }
         let has_room = |note: &Note| {
             stored.contains(&note.name)
-                || !restored.contains(&note.name)
+                || !restored_note_names.contains(&note.name)
                 || election_of(note).and_then(|election| counts.get(election)) < Some(&MAX_PER_ELECTION)
         };
         self.known.retain(has_room);
@@ -307,7 +315,7 @@ impl BucketRecorder {
             tenures.iter().map(Tenure::note).collect()
         };
         let mut other_bucket_notes = latest_of(read, &self.other_bucket_notes);
-        if bucket == Bucket::Singles {
+        if bucket == Bucket::SingleElections {
             // Include the entries from other buckets in future repairs. An older Quorate may have written them,
             // and no other process would restore them.
             self.known = latest_of(&self.known, &other_bucket_notes);

@@ -68,7 +68,7 @@ impl ChurnTrackers {
         }
         let now = clock::now().at;
         for (election, tracker) in
-            self.by_election.iter_mut().filter(|(_, tracker)| has_new_history || tracker.awaits_pods())
+            self.by_election.iter_mut().filter(|(_, tracker)| has_new_history || tracker.awaits_pod_starts())
         {
             let Some(handles @ [first, ..]) = elections.get(election).map(Vec::as_slice) else { continue };
             let stored = first.with_history(<[Tenure]>::to_vec);
@@ -77,7 +77,7 @@ impl ChurnTrackers {
                 handle.set_changes(tracker.changes());
             }
             if handles.iter().any(|handle| handle.holds(now)) {
-                amendments.extend(tracker.take_amendments(&stored));
+                amendments.extend(tracker.take_tenures_to_rewrite(&stored));
             }
         }
         amendments

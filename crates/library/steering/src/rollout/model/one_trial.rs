@@ -38,7 +38,7 @@ fn broken_revision_interrupts_old_work_once_per_trial() {
 }
 
 #[test]
-fn missed_trial_is_retried_at_most_twice() {
+fn lost_trial_request_is_retried_at_most_twice() {
     for (trials, lost, is_rolled_out) in [(1, 1, true), (1, 2, true), (1, 3, false), (MAX_TRIALS, 3, false)] {
         for mut model in all_deployments().step_by(3) {
             model.options.trials = trials;
@@ -52,7 +52,7 @@ fn missed_trial_is_retried_at_most_twice() {
 }
 
 #[test]
-fn missed_trial_grants_no_extra_trial_or_time() {
+fn lost_trial_request_gives_revision_no_extra_trial_or_time() {
     let mut model = proven_deployment(2);
     model.lost_requests = 1;
     model.roll_out(Behavior::NeverReady);
@@ -112,7 +112,7 @@ fn slow_starting_revision_survives_leader_deletions() {
 }
 
 #[test]
-fn failed_revision_does_not_interrupt_slow_proven_start() {
+fn failed_revision_does_not_interrupt_slow_startup_of_proven_revision() {
     let mut model = proven_deployment(200);
     model.roll_out(CRASHES);
     model.run(MINUTE * 4);

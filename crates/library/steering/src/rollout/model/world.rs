@@ -17,7 +17,9 @@ use crate::readiness::{self, Role, Startup};
 use crate::revision::ledger::Ledger;
 use crate::revision::reports::TrialReports;
 use crate::revision::{RevisionStanding, RevisionStatus};
-use crate::rollout::{Facts, OtherElection, PlannedSwitchover, Revision, Rollout, TrialTimeout, WorkPolicy};
+use crate::rollout::{
+    OtherElection, PlannedSwitchover, Revision, Rollout, RolloutInputs, TrialTimeout, WorkPolicy,
+};
 use crate::roster::CandidateStatus;
 use crate::roster::work::{OwnWork, WorkNote};
 
@@ -313,7 +315,7 @@ impl ClusterModel {
             let leader = process.others.iter().find(|one| one.id == lease.id)?;
             leader.work_state(ELECTION, lease.term).filter(|_| now.observer_elapsed(lease.since) < TTL)
         });
-        let awaits = self.voters.lease.is_none() && process.rollout.yields_to_proven()
+        let awaits = self.voters.lease.is_none() && process.rollout.yields_to_proven_revision()
             || leader_work == Some(WorkState::Starting);
         if awaits
             || process.next_read.is_at_or_before(now)
@@ -390,7 +392,7 @@ impl ClusterModel {
         let cause = has_failed.then_some(FailureCause::Exit { code: 1 });
         let request =
             self.voters.request.as_ref().filter(|one| one.to == process.status.id && one.cause.is_none());
-        let wanted = process.rollout.step(&Facts {
+        let wanted = process.rollout.step(&RolloutInputs {
             now,
             me: &process.status,
             others: &process.others.iter().collect::<Vec<_>>(),
@@ -448,7 +450,7 @@ impl ClusterModel {
             leads,
             is_switchover_target: false,
             may_fail_back: false,
-            yields_to_proven: process.rollout.yields_to_proven(),
+            yields_to_proven_revision: process.rollout.yields_to_proven_revision(),
         });
         let has_read_request = self.voters.last_notified != now;
         let free_since = self.voters.free_since.latest(process.begun);

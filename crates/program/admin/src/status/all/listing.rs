@@ -93,7 +93,7 @@ impl Listing {
     ) -> Self {
         let has_quorum =
             inventory.has_quorum() && elections.iter().chain(&locks).all(|one| one.state != State::NoQuorum);
-        let sets = sets_of(&elections, inventory);
+        let sets = set_of_each_election(&elections, inventory);
         let elections = elections
             .into_iter()
             .zip(sets)
@@ -160,7 +160,10 @@ impl SetSummary {
 /// Finds the set that each election belongs to, from its current leader or else from its last leader in the
 /// history. The history may name elections that a set has since dropped, so it is ignored if current leaders
 /// account for the whole set.
-fn sets_of<'a>(reports: &[ElectionSummary], inventory: &'a Inventory) -> Vec<Option<&'a ListedSet>> {
+fn set_of_each_election<'a>(
+    reports: &[ElectionSummary],
+    inventory: &'a Inventory,
+) -> Vec<Option<&'a ListedSet>> {
     let sets = &inventory.sets;
     let of_holder = |report: &ElectionSummary| {
         sets.iter().position(|set| report.leader.as_ref().is_some_and(|one| set.has(&one.leader)))

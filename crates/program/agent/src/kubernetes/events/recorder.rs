@@ -44,7 +44,7 @@ struct Shared {
     limit: Mutex<RateLimit>,
     /// How many elections have no quorum of voters. All elections share the voters, so only the first loss
     /// and the last recovery cause an Event.
-    without_quorum: AtomicUsize,
+    elections_without_quorum: AtomicUsize,
 }
 
 impl EventRecorder {
@@ -53,18 +53,21 @@ impl EventRecorder {
         is_enabled: bool,
     ) -> (Self, mpsc::Receiver<RecordedEvent>) {
         let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
-        let (limit, without_quorum) = Default::default();
-        (Self(Arc::new(Shared { metrics_sink, is_enabled, sender, limit, without_quorum })), receiver)
+        let (limit, elections_without_quorum) = Default::default();
+        (
+            Self(Arc::new(Shared { metrics_sink, is_enabled, sender, limit, elections_without_quorum })),
+            receiver,
+        )
     }
 
-    /// A sink for one election, which records its Events and passes everything on to `next`.
+    /// A sink for one election, which records its Events and passes everything on to `next_sink`.
     pub(in crate::kubernetes) fn observe(
         &self,
         election: ElectionHandle,
-        next: Arc<dyn MetricsSink>,
+        next_sink: Arc<dyn MetricsSink>,
     ) -> Arc<dyn MetricsSink> {
         let (term, lacks_quorum) = Default::default();
-        Arc::new(ElectionObserver { recorder: self.clone(), election, next, term, lacks_quorum })
+        Arc::new(ElectionObserver { recorder: self.clone(), election, next_sink, term, lacks_quorum })
     }
 
     pub(in crate::kubernetes) fn record(&self, election: &str, event: PodEvent) {
@@ -100,13 +103,13 @@ impl EventRecorder {
 #[derive(Default)]
 struct RateLimit {
     /// For each reason: when its period began, and how many Events it has had since.
-    periods: BTreeMap<&'static str, (Moment, u32)>,
+    windows_by_reason: BTreeMap<&'static str, (Moment, u32)>,
     suppressed: BTreeMap<&'static str, u64>,
 }
 
 impl RateLimit {
     fn admits(&mut self, reason: &'static str, now: Moment) -> bool {
-        let (started_at, count) = self.periods.entry(reason).or_insert((now, 0));
+        let (started_at, count) = self.windows_by_reason.entry(reason).or_insert((now, 0));
         if now.observer_elapsed(*started_at) >= RATE_LIMIT_PERIOD {
             (*started_at, *count) = (now, 0);
         }
@@ -123,7 +126,7 @@ impl RateLimit {
 struct ElectionObserver {
     recorder: EventRecorder,
     election: ElectionHandle,
-    next: Arc<dyn MetricsSink>,
+    next_sink: Arc<dyn MetricsSink>,
     /// The latest term, saved because the election has already cleared its term when it reports the end of a
     /// leadership.
     term: Mutex<Option<Term>>,
@@ -132,15 +135,15 @@ struct ElectionObserver {
 
 impl MetricsSink for ElectionObserver {
     fn record(&self, metric: MetricEvent) {
-        self.next.record(metric);
-        if let Some(event) = self.event(metric) {
+        self.next_sink.record(metric);
+        if let Some(event) = self.pod_event_for(metric) {
             self.recorder.record(&self.election.candidate_info().election, event);
         }
     }
 }
 
 impl ElectionObserver {
-    fn event(&self, metric: MetricEvent) -> Option<PodEvent> {
+    fn pod_event_for(&self, metric: MetricEvent) -> Option<PodEvent> {
         match metric {
             MetricEvent::Elected(reason) => {
                 let term = self.election.claim().map(|claim| claim.term);
@@ -160,7 +163,7 @@ impl ElectionObserver {
     }
 
     fn set_quorum(&self, has_quorum: bool) -> Option<PodEvent> {
-        let count = &self.recorder.0.without_quorum;
+        let count = &self.recorder.0.elections_without_quorum;
         match (self.lacks_quorum.swap(!has_quorum, Ordering::Relaxed), has_quorum) {
             (false, false) => (count.fetch_add(1, Ordering::Relaxed) == 0).then_some(PodEvent::QuorumLost),
             (true, true) => (count.fetch_sub(1, Ordering::Relaxed) == 1).then_some(PodEvent::QuorumRestored),

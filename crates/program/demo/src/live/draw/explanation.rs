@@ -14,16 +14,16 @@ use crate::printer::wrap_text;
 use crate::times::{format_duration, format_named_limit};
 
 /// The width of the column with the explained words.
-const WORD_WIDTH: usize = 12;
+const KEYWORD_COLUMN_WIDTH: usize = 12;
 
 pub(super) fn draw(frame: &mut Frame, area: Rect, model: &Model, palette: Palette) {
-    let width = usize::from(area.width) - 2 - WORD_WIDTH;
+    let width = usize::from(area.width) - 2 - KEYWORD_COLUMN_WIDTH;
     let mut lines = vec![Line::styled(format!("Quorate {TITLE}"), bold()), Line::default()];
     for (word, text) in help_rows(model) {
         for (n, line) in wrap_text(&text, width).into_iter().enumerate() {
             let word = if n == 0 { word } else { "" };
             lines.push(Line::from(vec![
-                Span::styled(format!("{word:<WORD_WIDTH$}"), palette.key()),
+                Span::styled(format!("{word:<KEYWORD_COLUMN_WIDTH$}"), palette.key()),
                 Span::styled(with_plain_spaces(&line), Style::new()),
             ]));
         }
@@ -44,7 +44,7 @@ fn help_rows(model: &Model) -> [(&'static str, String); 13] {
     let times = model.times;
     let takeover_wait = format_named_limit("O", times.takeover_wait);
     let validity = format_named_limit("D", times.validity);
-    let renew = format_duration(times.renew);
+    let renew_interval = format_duration(times.renew_interval);
     let voters = VOTERS.len();
     let candidates = CANDIDATE_NAMES.len();
     let server = &model.server;
@@ -57,7 +57,7 @@ fn help_rows(model: &Model) -> [(&'static str, String); 13] {
         (
             "bar",
             format!(
-                "how long the leader still leads, by its own clocks. It renews its lease every {renew}; the \
+                "how long the leader still leads, by its own clocks. It renews its lease every {renew_interval}; the \
                  bar is full again once {QUORUM} voters have acknowledged. When it is empty, it leads no more."
             ),
         ),

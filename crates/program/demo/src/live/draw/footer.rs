@@ -32,7 +32,7 @@ pub(super) fn draw(frame: &mut Frame, area: Rect, model: &Model, palette: Palett
         None => Line::styled(
             format!(
                 " answers so far: {}; never two leaders at once ",
-                format_thousands(model.leaderships.total())
+                format_thousands(model.leaderships.total_responses())
             ),
             palette.faint(),
         ),

@@ -9,24 +9,24 @@ use super::super::facts::{Actor, CandidatePhase, Status, VoterSnapshot, VoterSta
 use super::super::model::{Candidate, Model, ProcessState, Voter};
 use super::palette::Palette;
 use crate::cluster::{CANDIDATE_NAMES, VOTERS};
-use crate::times::{TTL, Times};
+use crate::times::{DemoTiming, TTL};
 
 /// The width of a full validity bar, in terminal cells.
 const BAR_WIDTH: usize = 20;
 
-pub(super) fn candidates(model: &Model, now: Duration, palette: Palette) -> Vec<Line<'static>> {
+pub(super) fn candidate_rows(model: &Model, now: Duration, palette: Palette) -> Vec<Line<'static>> {
     let row = |n| {
-        let mut spans = name(model, Actor::Candidate(n), palette);
-        spans.extend(candidate(&model.candidates[n], now, palette));
+        let mut spans = name_spans(model, Actor::Candidate(n), palette);
+        spans.extend(candidate_spans(&model.candidates[n], now, palette));
         Line::from(spans)
     };
     (0..CANDIDATE_NAMES.len()).map(row).collect()
 }
 
-pub(super) fn voters(model: &Model, now: Duration, palette: Palette) -> Vec<Line<'static>> {
+pub(super) fn voter_rows(model: &Model, now: Duration, palette: Palette) -> Vec<Line<'static>> {
     let row = |n| {
-        let mut spans = name(model, Actor::Voter(n), palette);
-        spans.extend(voter(&model.voters[n], model.times, now, palette));
+        let mut spans = name_spans(model, Actor::Voter(n), palette);
+        spans.extend(voter_spans(&model.voters[n], model.times, now, palette));
         spans.extend(leader_view_of_voter(model, n, palette));
         Line::from(spans)
     };
@@ -34,13 +34,13 @@ pub(super) fn voters(model: &Model, now: Duration, palette: Palette) -> Vec<Line
 }
 
 /// The process's name, with a marker if the process is selected.
-fn name(model: &Model, actor: Actor, palette: Palette) -> Vec<Span<'static>> {
+fn name_spans(model: &Model, actor: Actor, palette: Palette) -> Vec<Span<'static>> {
     let is_selected = model.selected() == actor;
     let (mark, style) = if is_selected { ("▶", palette.selected()) } else { (" ", Style::new()) };
     vec![Span::styled(format!("{mark} {:<5}", actor.name()), style)]
 }
 
-fn candidate(candidate: &Candidate, now: Duration, palette: Palette) -> Vec<Span<'static>> {
+fn candidate_spans(candidate: &Candidate, now: Duration, palette: Palette) -> Vec<Span<'static>> {
     let valid_lease = candidate.until.filter(|until| *until > now);
     let word = |text: &str, style: Style| Span::styled(format!("{text:<9} "), style);
     match (candidate.state, &candidate.status, valid_lease) {
@@ -114,7 +114,7 @@ fn validity_bar(left: Duration, style: Style, palette: Palette) -> [Span<'static
     [Span::styled(full, style), Span::styled(rest, palette.faint()), Span::styled(seconds, style)]
 }
 
-fn voter(voter: &Voter, times: Times, now: Duration, palette: Palette) -> Vec<Span<'static>> {
+fn voter_spans(voter: &Voter, times: DemoTiming, now: Duration, palette: Palette) -> Vec<Span<'static>> {
     let (title, style, text) = match (voter.state, &voter.snapshot) {
         (ProcessState::Down, _) => ("down", palette.bad(), "no process: e or d starts it again".to_owned()),
         (ProcessState::Starting, _) => ("starting", palette.faint(), String::new()),
@@ -145,10 +145,12 @@ fn voter(voter: &Voter, times: Times, now: Duration, palette: Palette) -> Vec<Sp
 }
 
 /// Describes the lease at a voter. Its remaining time is shown only once renewals fail to arrive.
-fn describe_lease(snapshot: &VoterSnapshot, times: Times, now: Duration) -> String {
+fn describe_lease(snapshot: &VoterSnapshot, times: DemoTiming, now: Duration) -> String {
     let left = snapshot.lease_until.map(|until| until.saturating_sub(now)).filter(|left| !left.is_zero());
     match (&snapshot.holder, snapshot.is_released, left) {
-        (Some(name), false, Some(left)) if left + times.renew * 2 > TTL => format!("has leased to {name}"),
+        (Some(name), false, Some(left)) if left + times.renew_interval * 2 > TTL => {
+            format!("has leased to {name}")
+        }
         (Some(name), false, Some(left)) => {
             format!("has leased to {name}, for {:.1} s more", left.as_secs_f64())
         }

@@ -21,10 +21,15 @@ pub(super) struct EarlyChecks<'a> {
 }
 
 impl<'a> EarlyChecks<'a> {
-    pub(super) fn new(check: &HealthCheck, handlers: &'a ProbeRunner) -> Self {
+    pub(super) fn new(check: &HealthCheck, probe_runner: &'a ProbeRunner) -> Self {
         // A request is cheap, but a command takes CPU time from the starting work.
         let max_delay = if check.shell_line().is_some() { Duration::MAX } else { STARTUP_PERIOD };
-        Self { election: &handlers.election, prober: check.prober(handlers), delay: FIRST_DELAY, max_delay }
+        Self {
+            election: &probe_runner.election,
+            prober: check.prober(probe_runner),
+            delay: FIRST_DELAY,
+            max_delay,
+        }
     }
 
     /// Returns when a check has passed. After a cancellation, the next call goes on with the delay reached so far.

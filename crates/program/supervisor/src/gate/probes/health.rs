@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::early_checks::EarlyChecks;
 use super::handler::{ProbeResult, ProbeRules, ProbeRunner};
-pub use super::health_target::{BadPort, BadRequest, BadTarget, HealthPort, HealthRequest, HealthTarget};
+pub use super::health_target::{
+    HealthPort, HealthRequest, HealthTarget, InvalidHealthPort, InvalidHealthRequest, InvalidHealthUrl,
+};
 use super::http;
 use super::manifest::Action;
 use super::prober::{ProbePlan, Prober};
@@ -79,14 +81,14 @@ impl HealthCheck {
     /// Returns the reason once too many checks in a row have failed. Calls `on_pass` for each check that passes.
     pub(in crate::gate) async fn until_unhealthy(
         &self,
-        handlers: &ProbeRunner,
+        probe_runner: &ProbeRunner,
         on_pass: impl Fn(),
     ) -> String {
-        let election = &handlers.election;
+        let election = &probe_runner.election;
         let mut is_starting = true;
-        let mut prober = self.prober(handlers);
+        let mut prober = self.prober(probe_runner);
         let started_at = clock::now().at;
-        let mut early_checks = self.has_early_checks.then(|| EarlyChecks::new(self, handlers));
+        let mut early_checks = self.has_early_checks.then(|| EarlyChecks::new(self, probe_runner));
         loop {
             let next_check = tokio::time::sleep(self.interval);
             // The timeout cancels a running early check, so that it neither delays nor overlaps the regular one.
@@ -97,7 +99,7 @@ impl HealthCheck {
                 on_pass();
             }
             next_check.await;
-            let failed_before = prober.failed();
+            let failed_before = prober.consecutive_failures();
             let ProbeResult::Failed(why) = prober.attempt().await else {
                 tracing::debug!(election, failed_before, "health check passed");
                 is_starting = false;
@@ -109,8 +111,8 @@ impl HealthCheck {
             if is_starting {
                 prober.reset_failures();
             }
-            let failed = prober.failed();
-            tracing::info!(election, probe = %self.probe, why, failed, of = self.failures, "health check failed");
+            let consecutive_failures = prober.consecutive_failures();
+            tracing::info!(election, probe = %self.probe, why, failed = consecutive_failures, of = self.failures, "health check failed");
             if is_starting {
                 tracing::debug!(
                     election,
@@ -123,7 +125,7 @@ impl HealthCheck {
         }
     }
 
-    pub(super) fn prober<'a>(&self, handlers: &'a ProbeRunner) -> Prober<'a> {
+    pub(super) fn prober<'a>(&self, probe_runner: &'a ProbeRunner) -> Prober<'a> {
         let action = match self.probe.clone() {
             Probe::Http(target) => Action::PlainGet(target),
             Probe::Tcp(HealthPort(target)) => {
@@ -138,7 +140,7 @@ impl HealthCheck {
             timeout: self.timeout,
             failure_threshold: self.failures,
         };
-        Prober::new(plan, handlers)
+        Prober::new(plan, probe_runner)
     }
 
     /// The path and the query, if the check is an HTTP request.

@@ -23,24 +23,24 @@ pub struct HealthTarget {
 /// The text is not an `http://` address to check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(r#"must be http://HOST[:PORT][/PATH], without a login or blanks: for HTTPS, give --health-probe '{{"httpGet":{{"scheme":"HTTPS","port":8443}}}}'"#)]
-pub struct BadTarget;
+pub struct InvalidHealthUrl;
 
 impl FromStr for HealthTarget {
-    type Err = BadTarget;
+    type Err = InvalidHealthUrl;
 
-    fn from_str(text: &str) -> Result<Self, BadTarget> {
-        let uri: Uri = text.parse().map_err(|_| BadTarget)?;
-        let host = uri.host().filter(|host| !host.is_empty()).ok_or(BadTarget)?;
+    fn from_str(text: &str) -> Result<Self, InvalidHealthUrl> {
+        let uri: Uri = text.parse().map_err(|_| InvalidHealthUrl)?;
+        let host = uri.host().filter(|host| !host.is_empty()).ok_or(InvalidHealthUrl)?;
         if uri.scheme_str() != Some("http") || uri.authority().is_some_and(|all| all.as_str().contains('@')) {
-            return Err(BadTarget);
+            return Err(InvalidHealthUrl);
         }
         let bare = host.trim_start_matches('[').trim_end_matches(']');
         if host.starts_with('[') && bare.parse::<Ipv6Addr>().is_err() {
-            return Err(BadTarget);
+            return Err(InvalidHealthUrl);
         }
         let host = bare.to_owned();
         let port = uri.port_u16().unwrap_or(80);
-        let authority = uri.authority().ok_or(BadTarget)?.to_string();
+        let authority = uri.authority().ok_or(InvalidHealthUrl)?.to_string();
         let path =
             uri.query().map_or_else(|| uri.path().to_owned(), |query| format!("{}?{query}", uri.path()));
         Ok(Self { authority, path, host, port })
@@ -54,15 +54,15 @@ pub struct HealthPort(pub(super) HealthTarget);
 /// The text is not a host and a port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("must be HOST:PORT, such as localhost:5432")]
-pub struct BadPort;
+pub struct InvalidHealthPort;
 
 impl FromStr for HealthPort {
-    type Err = BadPort;
+    type Err = InvalidHealthPort;
 
-    fn from_str(text: &str) -> Result<Self, BadPort> {
-        let target: HealthTarget = format!("http://{text}/").parse().map_err(|_| BadPort)?;
+    fn from_str(text: &str) -> Result<Self, InvalidHealthPort> {
+        let target: HealthTarget = format!("http://{text}/").parse().map_err(|_| InvalidHealthPort)?;
         let is_whole = target.authority == text && text.ends_with(&format!(":{}", target.port));
-        is_whole.then_some(Self(target)).ok_or(BadPort)
+        is_whole.then_some(Self(target)).ok_or(InvalidHealthPort)
     }
 }
 
@@ -72,7 +72,7 @@ pub struct HealthRequest(pub(super) Action);
 
 /// The text is not the request of a probe.
 #[derive(Debug, thiserror::Error)]
-pub enum BadRequest {
+pub enum InvalidHealthRequest {
     /// The text is not a valid probe.
     #[error(transparent)]
     Manifest(ManifestError),
@@ -92,7 +92,7 @@ pub enum BadRequest {
     Value(&'static str),
 }
 
-impl From<ManifestError> for BadRequest {
+impl From<ManifestError> for InvalidHealthRequest {
     /// Converts the error, but drops its advice about probe types, such as `exec`, that `--health-probe` does not accept.
     fn from(error: ManifestError) -> Self {
         match error {
@@ -104,19 +104,19 @@ impl From<ManifestError> for BadRequest {
 }
 
 impl FromStr for HealthRequest {
-    type Err = BadRequest;
+    type Err = InvalidHealthRequest;
 
-    fn from_str(text: &str) -> Result<Self, BadRequest> {
+    fn from_str(text: &str) -> Result<Self, InvalidHealthRequest> {
         let json = serde_json::from_str(text).map_err(ManifestError::from)?;
         if let Some(field) = unknown::fields(&json, &["httpGet", "grpc"]).pop() {
             return Err(if field.contains('.') {
-                BadRequest::UnknownField(field)
+                InvalidHealthRequest::UnknownField(field)
             } else {
-                BadRequest::Field(field)
+                InvalidHealthRequest::Field(field)
             });
         }
         let ContainerProbe { action, .. } = text.parse()?;
-        unknown::value(&action).map_or(Ok(Self(action)), |field| Err(BadRequest::Value(field)))
+        unknown::value(&action).map_or(Ok(Self(action)), |field| Err(InvalidHealthRequest::Value(field)))
     }
 }
 
@@ -140,7 +140,7 @@ mod tests {
             "http://[::z]/",
             "",
         ] {
-            assert_eq!(bad.parse::<HealthTarget>(), Err(BadTarget), "{bad}");
+            assert_eq!(bad.parse::<HealthTarget>(), Err(InvalidHealthUrl), "{bad}");
         }
     }
 
@@ -161,7 +161,7 @@ mod tests {
             "u@db:1",
             "",
         ] {
-            assert_eq!(bad.parse::<HealthPort>(), Err(BadPort), "{bad}");
+            assert_eq!(bad.parse::<HealthPort>(), Err(InvalidHealthPort), "{bad}");
         }
     }
 }

@@ -28,7 +28,7 @@ use super::manifest::{HttpGet, Protocol, Scheme};
 /// The `User-Agent` of probes. Servers recognize a probe by the part before the slash.
 pub(super) const PROBE_USER_AGENT: &str = "kube-probe/quorate";
 const HOOK_USER_AGENT: &str = "kube-lifecycle/quorate";
-const MAX_REQUESTS: usize = 10;
+const MAX_REDIRECT_CHAIN_REQUESTS: usize = 10;
 /// How much of a response body is read. These bytes must arrive within the probe's timeout.
 const BODY_LIMIT_BYTES: usize = 10 * 1024;
 const REDIRECTS: [u16; 5] = [301, 302, 303, 307, 308];
@@ -123,7 +123,7 @@ async fn send_with_redirects(
     mut headers: HeaderMap,
     use_http2: UseHttp2,
 ) -> io::Result<Response<ResponseBody>> {
-    for _ in 0..MAX_REQUESTS {
+    for _ in 0..MAX_REDIRECT_CHAIN_REQUESTS {
         let response = send(&url, &headers, use_http2).await?;
         if !REDIRECTS.contains(&response.status().as_u16()) {
             return Ok(response);
@@ -139,7 +139,7 @@ async fn send_with_redirects(
         }
         url = next;
     }
-    Err(io::Error::other(format!("still redirected after {MAX_REQUESTS} requests")))
+    Err(io::Error::other(format!("still redirected after {MAX_REDIRECT_CHAIN_REQUESTS} requests")))
 }
 
 async fn send(url: &Url, headers: &HeaderMap, use_http2: UseHttp2) -> io::Result<Response<ResponseBody>> {
@@ -214,7 +214,7 @@ pub(super) async fn start_tls(
         .with_safe_default_protocol_versions()
         .map_err(io::Error::other)?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(AnyCertificate(schemes)))
+        .with_custom_certificate_verifier(Arc::new(AcceptAnyCertificate(schemes)))
         .with_no_client_auth();
     config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
     TlsConnector::from(Arc::new(config)).connect(name, stream).await
@@ -223,9 +223,9 @@ pub(super) async fn start_tls(
 /// Accepts every certificate, as the kubelet does for probes and hooks: certificates are not issued for a
 /// pod's IP address.
 #[derive(Debug)]
-struct AnyCertificate(Vec<SignatureScheme>);
+struct AcceptAnyCertificate(Vec<SignatureScheme>);
 
-impl ServerCertVerifier for AnyCertificate {
+impl ServerCertVerifier for AcceptAnyCertificate {
     fn verify_server_cert(
         &self,
         _: &CertificateDer<'_>,

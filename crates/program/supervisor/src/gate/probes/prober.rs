@@ -16,40 +16,46 @@ pub(super) struct ProbePlan {
 /// One probe or health check, for one start of the work.
 pub(super) struct Prober<'a> {
     plan: ProbePlan,
-    handlers: &'a ProbeRunner,
+    probe_runner: &'a ProbeRunner,
     /// The numbers of consecutive passed and failed attempts. At least one of the two counters is 0.
-    passed: u32,
-    failed: u32,
+    consecutive_successes: u32,
+    consecutive_failures: u32,
 }
 
 impl<'a> Prober<'a> {
-    pub(super) fn new(plan: ProbePlan, handlers: &'a ProbeRunner) -> Self {
-        Self { plan, handlers, passed: 0, failed: 0 }
+    pub(super) fn new(plan: ProbePlan, probe_runner: &'a ProbeRunner) -> Self {
+        Self { plan, probe_runner, consecutive_successes: 0, consecutive_failures: 0 }
     }
 
     pub(super) async fn attempt(&mut self) -> ProbeResult {
-        let verdict = self.handlers.probe(&self.plan.action, self.plan.rules, self.plan.timeout).await;
+        let verdict = self.probe_runner.probe(&self.plan.action, self.plan.rules, self.plan.timeout).await;
         match verdict {
-            ProbeResult::Passed => (self.passed, self.failed) = (self.passed.saturating_add(1), 0),
-            ProbeResult::Failed(_) => (self.passed, self.failed) = (0, self.failed.saturating_add(1)),
+            ProbeResult::Passed => {
+                (self.consecutive_successes, self.consecutive_failures) =
+                    (self.consecutive_successes.saturating_add(1), 0);
+            }
+            ProbeResult::Failed(_) => {
+                (self.consecutive_successes, self.consecutive_failures) =
+                    (0, self.consecutive_failures.saturating_add(1));
+            }
             ProbeResult::Unknown(_) => {}
         }
         verdict
     }
 
     pub(super) fn reset_failures(&mut self) {
-        self.failed = 0;
+        self.consecutive_failures = 0;
     }
 
-    pub(super) fn passed(&self) -> u32 {
-        self.passed
+    pub(super) fn consecutive_successes(&self) -> u32 {
+        self.consecutive_successes
     }
 
-    pub(super) fn failed(&self) -> u32 {
-        self.failed
+    pub(super) fn consecutive_failures(&self) -> u32 {
+        self.consecutive_failures
     }
 
     pub(super) fn has_failed(&self) -> bool {
-        self.failed >= self.plan.failure_threshold
+        self.consecutive_failures >= self.plan.failure_threshold
     }
 }

@@ -38,30 +38,31 @@ impl Lifecycle {
     /// first fatal failure.
     pub(in crate::gate) async fn until_failure(
         &self,
-        handlers: &ProbeRunner,
+        probe_runner: &ProbeRunner,
         report: impl Fn(WorkState),
     ) -> ProbeFailure {
         let started_at = clock::now().at;
         for (action, fields) in self.actions_with_unknown_fields() {
-            unknown::warn(&handlers.election, action, fields);
+            unknown::warn(&probe_runner.election, action, fields);
         }
         if let Some(hook) = &self.post_start
-            && let Err(why) = handlers.post_start_hook(hook).await
+            && let Err(why) = probe_runner.post_start_hook(hook).await
         {
             let why = format!("the postStart hook failed: {why}");
             return ProbeFailure { cause: FailureCause::PostStartHook, why, grace_period: None };
         }
         if let Some(probe) = &self.startup
-            && let Err(failure) = Schedule::after_initial_delay("startup", probe, handlers, started_at)
-                .await
-                .wait_until_started()
-                .await
+            && let Err(failure) =
+                ProbeSchedule::after_initial_delay("startup", probe, probe_runner, started_at)
+                    .await
+                    .wait_until_started()
+                    .await
         {
             return failure;
         }
         let liveness = async {
             let Some(probe) = &self.liveness else { return pending().await };
-            Schedule::after_initial_delay("liveness", probe, handlers, started_at)
+            ProbeSchedule::after_initial_delay("liveness", probe, probe_runner, started_at)
                 .await
                 .wait_until_liveness_fails()
                 .await
@@ -69,13 +70,13 @@ impl Lifecycle {
         let readiness = async {
             // Skip the initial delays of these probes, because their containers did not start with the work.
             for probe in &self.other_containers {
-                Schedule::new("other-container", probe, handlers).wait_until_passed().await;
+                ProbeSchedule::new("other-container", probe, probe_runner).wait_until_passed().await;
             }
             let Some(probe) = &self.readiness else {
                 report(WorkState::Ready);
                 return pending().await;
             };
-            Schedule::after_initial_delay("readiness", probe, handlers, started_at)
+            ProbeSchedule::after_initial_delay("readiness", probe, probe_runner, started_at)
                 .await
                 .monitor_readiness(&report)
                 .await
@@ -88,7 +89,7 @@ impl Lifecycle {
 }
 
 /// One probe, for one start of the work.
-struct Schedule<'a> {
+struct ProbeSchedule<'a> {
     kind: &'static str,
     probe: &'a ContainerProbe,
     election: &'a str,
@@ -98,19 +99,19 @@ struct Schedule<'a> {
     has_logged_unknown: bool,
 }
 
-impl<'a> Schedule<'a> {
-    fn new(kind: &'static str, probe: &'a ContainerProbe, handlers: &'a ProbeRunner) -> Self {
+impl<'a> ProbeSchedule<'a> {
+    fn new(kind: &'static str, probe: &'a ContainerProbe, probe_runner: &'a ProbeRunner) -> Self {
         let plan = ProbePlan {
             action: probe.action.clone(),
             rules: ProbeRules::Kubelet,
             timeout: probe.timeout,
             failure_threshold: probe.failure_threshold,
         };
-        let prober = Prober::new(plan, handlers);
+        let prober = Prober::new(plan, probe_runner);
         Self {
             kind,
             probe,
-            election: &handlers.election,
+            election: &probe_runner.election,
             prober,
             why: String::new(),
             has_logged_unknown: false,
@@ -121,11 +122,11 @@ impl<'a> Schedule<'a> {
     async fn after_initial_delay(
         kind: &'static str,
         probe: &'a ContainerProbe,
-        handlers: &'a ProbeRunner,
+        probe_runner: &'a ProbeRunner,
         started_at: Moment,
     ) -> Self {
         sleep(started_at.plus(probe.initial_delay).observer_elapsed(clock::now().at)).await;
-        Self::new(kind, probe, handlers)
+        Self::new(kind, probe, probe_runner)
     }
 
     async fn wait_until_started(mut self) -> Result<(), ProbeFailure> {
@@ -133,7 +134,7 @@ impl<'a> Schedule<'a> {
         let started_at = clock::now().at;
         loop {
             let pause = self.early_attempt().await;
-            if self.prober.passed() > 0 {
+            if self.prober.consecutive_successes() > 0 {
                 return Ok(());
             }
             if self.prober.has_failed() && clock::now().at.observer_elapsed(started_at) >= allowance {
@@ -157,7 +158,7 @@ impl<'a> Schedule<'a> {
     async fn wait_until_passed(&mut self) {
         loop {
             let pause = self.early_attempt().await;
-            if self.prober.passed() > 0 {
+            if self.prober.consecutive_successes() > 0 {
                 return;
             }
             sleep(pause).await;
@@ -183,7 +184,7 @@ impl<'a> Schedule<'a> {
         ticks.tick().await;
         let mut is_ready = false;
         loop {
-            if !is_ready && self.prober.passed() >= self.probe.success_threshold {
+            if !is_ready && self.prober.consecutive_successes() >= self.probe.success_threshold {
                 is_ready = true;
                 tracing::info!(election, "the work is ready");
                 report(WorkState::Ready);
@@ -210,7 +211,7 @@ impl<'a> Schedule<'a> {
         match verdict {
             ProbeResult::Passed => {}
             ProbeResult::Failed(why) => {
-                if self.prober.failed() == 1 || why != self.why {
+                if self.prober.consecutive_failures() == 1 || why != self.why {
                     tracing::info!(election, probe, why, "a probe of the work failed");
                 }
                 self.why = why;
@@ -230,8 +231,8 @@ impl<'a> Schedule<'a> {
             election,
             probe,
             verdict = word,
-            passed = self.prober.passed(),
-            failed = self.prober.failed(),
+            passed = self.prober.consecutive_successes(),
+            failed = self.prober.consecutive_failures(),
             failure_threshold = self.probe.failure_threshold,
             "probed the work"
         );

@@ -79,13 +79,13 @@ impl WorkerHealth {
         let check = HealthCheck { start_period: Duration::ZERO, has_early_checks: false, ..check };
         let election = elections.name();
         let helpers = HelperRunner { starter, task, environment: Vec::new() };
-        let handlers = ProbeRunner { election: election.to_owned(), host, helpers };
+        let probe_runner = ProbeRunner { election: election.to_owned(), host, helpers };
         loop {
-            wait_until_healthy(&check, &handlers).await;
+            wait_until_healthy(&check, &probe_runner).await;
             tracing::info!(%election, "the worker is healthy: campaigning");
             elections.set_worker_healthy(true);
             let started_at = clock::now().at;
-            let why = check.until_unhealthy(&handlers, || ()).await;
+            let why = check.until_unhealthy(&probe_runner, || ()).await;
             let now = clock::now().at;
             let leads = elections.leads_any(now);
             elections.set_worker_healthy(false);
@@ -99,9 +99,9 @@ impl WorkerHealth {
 }
 
 /// Returns when a check has passed. Logs the first failure.
-async fn wait_until_healthy(check: &HealthCheck, handlers: &ProbeRunner) {
-    let election = &handlers.election;
-    let mut prober = check.prober(handlers);
+async fn wait_until_healthy(check: &HealthCheck, probe_runner: &ProbeRunner) {
+    let election = &probe_runner.election;
+    let mut prober = check.prober(probe_runner);
     let mut is_logged = false;
     while let ProbeResult::Failed(why) = prober.attempt().await {
         if !std::mem::replace(&mut is_logged, true) {

@@ -32,7 +32,7 @@ impl KillDeadline {
     /// Like [`Self::after`], for an orderly stop. All remaining processes are signalled in the last tenth of the
     /// drain, or in its last [`MIN_SIGNAL_ALL_GRACE`], because `timing.stopGrace` grows with the TTL, and
     /// may exceed the whole drain.
-    pub(super) fn drain(now: Moment, timeout: Duration) -> Self {
+    pub(super) fn after_drain(now: Moment, timeout: Duration) -> Self {
         let kill_at = now.plus(timeout);
         Self { kill_at, drains_until: kill_at.minus(MIN_SIGNAL_ALL_GRACE.max(timeout / 10)) }
     }
@@ -43,7 +43,7 @@ impl KillDeadline {
 
     /// A kill deadline fixed at the lease's current hard deadline. Once the soft deadline has passed, later
     /// renewals do not give the work more time to stop.
-    pub(super) fn hard(claim: &Claim) -> Self {
+    pub(super) fn at_hard_deadline(claim: &Claim) -> Self {
         Self::at(claim.hard)
     }
 
@@ -55,9 +55,9 @@ impl KillDeadline {
         drain_timeout: Duration,
     ) -> Self {
         match reason {
-            EndReason::Resigned => Self::drain(now, drain_timeout),
+            EndReason::Resigned => Self::after_drain(now, drain_timeout),
             // The work may take until the hard deadline to stop, because no new leader starts before the lease expires.
-            EndReason::Lost | EndReason::Lapsed => Self::hard(claim),
+            EndReason::Lost | EndReason::Lapsed => Self::at_hard_deadline(claim),
             // Kill at once, because the clock that would measure the remaining time cannot be trusted.
             _ => Self::at(now),
         }
@@ -117,14 +117,14 @@ mod tests {
     fn remaining_processes_are_signalled_shortly_before_kill() {
         let stop_grace = Duration::from_secs(36);
         let claim = Claim::new(7, at(0), 0, at(120_000), Margins { stop_grace, ..MARGINS });
-        let drain = |from| KillDeadline::drain(at(from), Duration::from_secs(30));
-        assert_eq!(drain(0).signal_all_at(Some(&claim), stop_grace), at(27_000));
-        assert_eq!(drain(0).signal_all_at(None, Duration::from_secs(1)), at(29_000));
+        let after_drain = |from| KillDeadline::after_drain(at(from), Duration::from_secs(30));
+        assert_eq!(after_drain(0).signal_all_at(Some(&claim), stop_grace), at(27_000));
+        assert_eq!(after_drain(0).signal_all_at(None, Duration::from_secs(1)), at(29_000));
         assert_eq!(
-            KillDeadline::drain(at(0), Duration::from_secs(8)).signal_all_at(None, stop_grace),
+            KillDeadline::after_drain(at(0), Duration::from_secs(8)).signal_all_at(None, stop_grace),
             at(5_000)
         );
-        assert_eq!(drain(80_000).signal_all_at(Some(&claim), stop_grace), at(83_500));
+        assert_eq!(after_drain(80_000).signal_all_at(Some(&claim), stop_grace), at(83_500));
         assert_eq!(
             KillDeadline::after(at(5_000), stop_grace).signal_all_at(Some(&claim), stop_grace),
             at(5_000)
@@ -134,7 +134,7 @@ mod tests {
     #[test]
     fn renewal_after_soft_deadline_does_not_delay_kill() {
         let claim = Claim::new(7, at(0), 0, at(10_000), MARGINS);
-        let kill_deadline = KillDeadline::hard(&claim);
+        let kill_deadline = KillDeadline::at_hard_deadline(&claim);
         let renewed = claim.given_up(at(6_500)).extended(at(6_600), at(16_000), MARGINS);
         assert_eq!(kill_deadline.effective_kill_time(&renewed), at(9_500));
         let also_drained = kill_deadline.earliest(KillDeadline::after(at(6_600), Duration::from_secs(30)));

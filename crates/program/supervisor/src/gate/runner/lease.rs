@@ -68,8 +68,8 @@ impl Lease {
         gate_commands: &mut mpsc::Receiver<GateCommand>,
         now: Now,
     ) -> Option<(EndReason, KillDeadline)> {
-        match self.link.leadership().seal_past_soft(now) {
-            StopDecision::Leads => return None,
+        match self.link.leadership().seal_past_soft_deadline(now) {
+            StopDecision::MayContinue => return None,
             StopDecision::RanOut => self.link.report(Report::RanOut(self.term)),
             // The election has given up the lease. Use the reason from its `Close` if that is queued, but do
             // not wait for it.
@@ -79,7 +79,7 @@ impl Lease {
                 }
             }
         }
-        Some((EndReason::Lapsed, KillDeadline::hard(&self.claim)))
+        Some((EndReason::Lapsed, KillDeadline::at_hard_deadline(&self.claim)))
     }
 
     /// Handles an `Open` or `Close` message from the election. If the work must stop, returns the reason and the
@@ -117,7 +117,7 @@ pub(super) fn usable_claim(link: &ElectionLink, term: Term, now: Now) -> Option<
     let is_current = |claim: &Claim| claim.term == term && claim.is_before_soft_deadline(now.at);
     // Make a missed soft deadline final. Otherwise a late renewal would keep this candidate leading although its
     // work never starts.
-    if leadership.claim()?.term == term && leadership.seal_past_soft(now) == StopDecision::RanOut {
+    if leadership.claim()?.term == term && leadership.seal_past_soft_deadline(now) == StopDecision::RanOut {
         link.report(Report::RanOut(term));
     }
     leadership.claim().filter(is_current)

@@ -9,13 +9,13 @@ use super::CommandPlan;
 
 /// How long the leftover processes of a job may run: half the shortest period of cron, so that a job which
 /// always leaves a daemon behind does not miss its next run.
-const JOB_TIMEOUT: Duration = Duration::from_secs(30);
+const JOB_CHILDREN_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the leftover processes of a service may run: enough to drain a pipe, without delaying the next
 /// leader for long.
-const SERVICE_TIMEOUT: Duration = Duration::from_secs(1);
+const SERVICE_CHILDREN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The reason that is logged when leftover processes are stopped after their timeout.
-pub(super) const TIMED_OUT: &str = "children_timeout";
+pub(super) const CHILDREN_TIMEOUT_REASON: &str = "children_timeout";
 
 /// How long leftover processes may run after the command has exited with `code`.
 pub(super) fn timeout(plan: &CommandPlan, code: u8) -> Duration {
@@ -25,8 +25,8 @@ pub(super) fn timeout(plan: &CommandPlan, code: u8) -> Duration {
     // As PID 1, `exec` uses the short timeout: jobs in containers rely on their own exit to stop a proxy that
     // they have started.
     plan.children_timeout.unwrap_or(if is_job && !plan.is_process_one {
-        JOB_TIMEOUT
+        JOB_CHILDREN_TIMEOUT
     } else {
-        SERVICE_TIMEOUT
+        SERVICE_CHILDREN_TIMEOUT
     })
 }

@@ -10,7 +10,7 @@ use std::ffi::OsString;
 use quorate_proto::Term;
 
 /// The environment variable that lists `NAME:TERM` for each enclosing `exec`. `NAME` is a DNS label.
-const HELD_VARIABLE: &str = "QUORATE_HELD";
+const HELD_LEASES_ENV_VAR: &str = "QUORATE_HELD";
 /// How many leases the variable lists at most. A job that schedules itself with its own environment would
 /// make the variable grow without limit.
 const MAX_LEASES: usize = 32;
@@ -19,10 +19,10 @@ const MAX_LEASES: usize = 32;
 pub struct OuterLeases(Vec<String>);
 
 /// The `QUORATE_HELD` variable for a command: the inherited leases, followed by the given lease.
-pub(super) fn variable(label: &str, term: Term) -> (String, Option<OsString>) {
+pub(super) fn held_leases_env_var(label: &str, term: Term) -> (String, Option<OsString>) {
     let OuterLeases(mut leases) = OuterLeases::inherited();
     leases.push(format_entry(label, term));
-    (HELD_VARIABLE.to_owned(), Some(leases[leases.len().saturating_sub(MAX_LEASES)..].join(" ").into()))
+    (HELD_LEASES_ENV_VAR.to_owned(), Some(leases[leases.len().saturating_sub(MAX_LEASES)..].join(" ").into()))
 }
 
 fn format_entry(label: &str, term: Term) -> String {
@@ -33,7 +33,13 @@ impl OuterLeases {
     /// Reads the outer leases from the environment of this process.
     #[must_use]
     pub fn inherited() -> Self {
-        Self(std::env::var(HELD_VARIABLE).unwrap_or_default().split_whitespace().map(str::to_owned).collect())
+        Self(
+            std::env::var(HELD_LEASES_ENV_VAR)
+                .unwrap_or_default()
+                .split_whitespace()
+                .map(str::to_owned)
+                .collect(),
+        )
     }
 
     /// Whether an outer lease has this [label](crate::gate::LeaseName::label), with any term.
@@ -53,6 +59,6 @@ impl OuterLeases {
         tracing::error!(%election,
             "not elected: this exec runs inside the command of an exec that holds the same name, and would wait for \
              itself; run the inner command without exec, or give it another --election. If the outer command does not \
-             wait for this one, unset {HELD_VARIABLE}");
+             wait for this one, unset {HELD_LEASES_ENV_VAR}");
     }
 }

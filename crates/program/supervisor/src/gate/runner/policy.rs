@@ -47,7 +47,7 @@ impl Backoffs {
 }
 
 /// Decides when the candidate hands over and when `exec` exits. Its state lasts across terms.
-pub(super) struct Policy {
+pub(super) struct SupervisionPolicy {
     plan: Rc<CommandPlan>,
     link: Rc<ElectionLink>,
     /// Cancelled when `exec` must exit, by the policy or from outside the runner.
@@ -63,7 +63,7 @@ pub(super) struct Policy {
     outcome_sender: Option<oneshot::Sender<ExecOutcome>>,
 }
 
-impl Policy {
+impl SupervisionPolicy {
     pub(super) fn new(
         plan: Rc<CommandPlan>,
         link: Rc<ElectionLink>,

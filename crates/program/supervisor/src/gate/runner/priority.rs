@@ -24,45 +24,45 @@ const SCAN_INTERVAL: Duration = Duration::from_secs(1);
 /// Finds out whether `exec` and its work have a CPU quota to themselves. A scan reads a file for every process
 /// in the control group, so only one process of each `exec` scans, and stops once the result is yes.
 #[derive(Default)]
-pub(crate) struct QuotaScan {
-    is_exclusive: bool,
+pub(crate) struct CpuQuotaScan {
+    is_quota_exclusive: bool,
     next_scan: Moment,
 }
 
 /// How a runner learns that the CPU quota is exclusive.
-pub(crate) enum QuotaSource {
-    Scan(QuotaScan),
+pub(crate) enum CpuQuotaSource {
+    Scan(CpuQuotaScan),
     /// The result of the scan in the parent process of a set.
     Parent(Arc<AtomicBool>),
 }
 
 /// The priority of one run of the command.
 pub(super) struct WorkPriority {
-    source: QuotaSource,
+    source: CpuQuotaSource,
     is_lowered: bool,
 }
 
-impl QuotaScan {
-    pub(crate) fn is_exclusive(&mut self) -> bool {
+impl CpuQuotaScan {
+    pub(crate) fn is_quota_exclusive(&mut self) -> bool {
         let now = clock::now().at;
-        if self.is_exclusive || now.is_before(self.next_scan) {
-            return self.is_exclusive;
+        if self.is_quota_exclusive || now.is_before(self.next_scan) {
+            return self.is_quota_exclusive;
         }
         let members = Quota::of_this_process().and_then(|quota| quota.members());
-        self.is_exclusive = members.is_some_and(|members| processes::are_all_in_own_tree(&members));
+        self.is_quota_exclusive = members.is_some_and(|members| processes::are_all_in_own_tree(&members));
         self.next_scan = clock::now().at.plus(SCAN_INTERVAL);
-        if self.is_exclusive {
+        if self.is_quota_exclusive {
             tracing::info!(
                 nice = LOW_PRIORITY_NICE,
                 "lowering the priority of the work: it shares a CPU limit with exec"
             );
         }
-        self.is_exclusive
+        self.is_quota_exclusive
     }
 }
 
 impl WorkPriority {
-    pub(super) fn new(source: QuotaSource) -> Self {
+    pub(super) fn new(source: CpuQuotaSource) -> Self {
         Self { source, is_lowered: false }
     }
 
@@ -84,10 +84,10 @@ impl WorkPriority {
         // Sample now, so that later throttling warnings cover the last seconds and not the container's whole
         // life.
         quota.sample_throttling();
-        let is_exclusive = match &mut self.source {
-            QuotaSource::Scan(scan) => scan.is_exclusive(),
-            QuotaSource::Parent(is_exclusive) => is_exclusive.load(Ordering::Relaxed),
+        let is_quota_exclusive = match &mut self.source {
+            CpuQuotaSource::Scan(scan) => scan.is_quota_exclusive(),
+            CpuQuotaSource::Parent(is_quota_exclusive) => is_quota_exclusive.load(Ordering::Relaxed),
         };
-        is_exclusive && !std::mem::replace(&mut self.is_lowered, true)
+        is_quota_exclusive && !std::mem::replace(&mut self.is_lowered, true)
     }
 }

@@ -14,7 +14,7 @@ use super::cleanup::{CleanupDemotion, NO_TERM};
 use super::command_exit::CommandExit;
 use super::kill_deadline::KillDeadline;
 use super::lease::Lease;
-use super::policy::Policy;
+use super::policy::SupervisionPolicy;
 use super::roles::{PromotedTerm, RoleHooks};
 use super::spawner::Spawner;
 use super::work::{KILL_RETRY_INTERVAL, KillReason, ProcessTree};
@@ -46,8 +46,8 @@ pub(super) struct PromotableProcess {
     drain_deadline: Option<Moment>,
     promoted_term: Option<PromotedTerm>,
     /// A running `--demote` that cleans up the host. Set only while `work` is `None`.
-    cleanup: Option<CleanupDemotion>,
-    has_election: bool,
+    cleanup_demotion: Option<CleanupDemotion>,
+    is_election_running: bool,
 }
 
 impl PromotableProcess {
@@ -59,8 +59,9 @@ impl PromotableProcess {
         spawner: &Spawner,
     ) -> Self {
         let next_start = clock::now().at;
-        let cleanup = CleanupDemotion::start(link.name(), &plan.task, &roles, spawner, NO_TERM, None);
-        link.report(Report::Preparing(cleanup.is_some()));
+        let cleanup_demotion =
+            CleanupDemotion::start(link.name(), &plan.task, &roles, spawner, NO_TERM, None);
+        link.report(Report::Preparing(cleanup_demotion.is_some()));
         Self {
             plan,
             link,
@@ -71,14 +72,14 @@ impl PromotableProcess {
             kill_deadline: None,
             drain_deadline: None,
             promoted_term: None,
-            cleanup,
-            has_election: true,
+            cleanup_demotion,
+            is_election_running: true,
         }
     }
 
     /// Whether the election still runs, and so may send `Open` and `Close` messages.
-    pub(super) fn has_election(&self) -> bool {
-        self.has_election
+    pub(super) fn is_election_running(&self) -> bool {
+        self.is_election_running
     }
 
     /// Whether the drain timeout of the shutdown has begun.
@@ -88,7 +89,7 @@ impl PromotableProcess {
 
     /// Whether the election has ended, and neither the command nor a demotion runs.
     pub(super) fn is_done(&self) -> bool {
-        self.work.is_none() && self.cleanup.is_none() && !self.has_election
+        self.work.is_none() && self.cleanup_demotion.is_none() && !self.is_election_running
     }
 
     /// Handles the exits of the command and of a [`CleanupDemotion`]. `has_children` says whether a child process still runs.
@@ -98,7 +99,7 @@ impl PromotableProcess {
         now: Moment,
         kill_timer: &mut KillTimer,
         spawner: &mut Spawner,
-        policy: &mut Policy,
+        policy: &mut SupervisionPolicy,
     ) {
         if let Some(work) = &mut self.work {
             work.record_exit(now);
@@ -106,9 +107,11 @@ impl PromotableProcess {
                 self.finish(kill_timer, spawner, policy);
             }
         }
-        if let Some(cleanup) = self.cleanup.take_if(|cleanup| cleanup.poll(now)) {
+        if let Some(cleanup_demotion) =
+            self.cleanup_demotion.take_if(|cleanup_demotion| cleanup_demotion.poll(now))
+        {
             self.link.report(Report::Preparing(false));
-            if let Some(term) = cleanup.pending_term
+            if let Some(term) = cleanup_demotion.pending_term
                 && !policy.shutdown.is_cancelled()
             {
                 self.lead(term, kill_timer, spawner, policy);
@@ -117,7 +120,7 @@ impl PromotableProcess {
     }
 
     /// Forwards a signal to the command. While no command runs, a stop signal ends `exec`.
-    pub(super) fn forward(&mut self, signal: Signal, policy: &mut Policy) {
+    pub(super) fn forward(&mut self, signal: Signal, policy: &mut SupervisionPolicy) {
         match &mut self.work {
             Some(work) => work.forward(signal, clock::now().at),
             None if stops_standby(signal) => policy.shut_down_on_signal(signal),
@@ -130,15 +133,15 @@ impl PromotableProcess {
         gate_command: Option<GateCommand>,
         kill_timer: &mut KillTimer,
         spawner: &mut Spawner,
-        policy: &mut Policy,
+        policy: &mut SupervisionPolicy,
     ) {
-        self.has_election = gate_command.is_some();
+        self.is_election_running = gate_command.is_some();
         if let Some(promoted_term) = &mut self.promoted_term {
             let end = promoted_term.lease.apply_command(gate_command);
             return promoted_term.schedule_demotion(end);
         }
-        if let Some(cleanup) = &mut self.cleanup {
-            return cleanup.apply_command(gate_command);
+        if let Some(cleanup_demotion) = &mut self.cleanup_demotion {
+            return cleanup_demotion.apply_command(gate_command);
         }
         match gate_command {
             // Do not promote the command: `exec` is shutting down, so the election sends `Close` next.
@@ -150,7 +153,13 @@ impl PromotableProcess {
         }
     }
 
-    fn lead(&mut self, term: Term, kill_timer: &mut KillTimer, spawner: &mut Spawner, policy: &mut Policy) {
+    fn lead(
+        &mut self,
+        term: Term,
+        kill_timer: &mut KillTimer,
+        spawner: &mut Spawner,
+        policy: &mut SupervisionPolicy,
+    ) {
         if self.work.is_none() {
             // The backoff must be over, because the candidate does not campaign during a backoff.
             self.start(spawner, policy);
@@ -170,7 +179,7 @@ impl PromotableProcess {
 
     /// Handles a failed health check. A leader hands over. A standby does not campaign while it is unhealthy,
     /// and for a backoff delay after that.
-    pub(super) fn handle_unhealthy(&mut self, why: &str, spawner: &Spawner, policy: &mut Policy) {
+    pub(super) fn handle_unhealthy(&mut self, why: &str, spawner: &Spawner, policy: &mut SupervisionPolicy) {
         if let (Some(work), Some(_)) = (&self.work, &self.promoted_term) {
             policy.resign_unhealthy(work, why);
         } else {
@@ -192,11 +201,12 @@ impl PromotableProcess {
         gate_commands: &mut mpsc::Receiver<GateCommand>,
         kill_timer: &mut KillTimer,
         spawner: &mut Spawner,
-        policy: &mut Policy,
+        policy: &mut SupervisionPolicy,
     ) {
-        if policy.shutdown.is_cancelled() || !self.has_election {
+        if policy.shutdown.is_cancelled() || !self.is_election_running {
             self.drain_deadline.get_or_insert_with(|| now.at.plus(self.plan.task.drain_timeout));
-        } else if self.work.is_none() && self.cleanup.is_none() && !now.at.is_before(self.next_start) {
+        } else if self.work.is_none() && self.cleanup_demotion.is_none() && !now.at.is_before(self.next_start)
+        {
             self.start(spawner, policy);
         }
         if let Some(mut promoted_term) = self.promoted_term.take() {
@@ -212,7 +222,7 @@ impl PromotableProcess {
     }
 
     /// Stops or kills the processes of the command when their deadlines require it.
-    fn check_deadlines(&mut self, now: Now, spawner: &mut Spawner, policy: &mut Policy) {
+    fn check_deadlines(&mut self, now: Now, spawner: &mut Spawner, policy: &mut SupervisionPolicy) {
         let CommandSpec { drain_timeout, stop_grace, stop_signal, .. } = self.plan.task;
         let Some(work) = &mut self.work else { return };
         // The `--demote` hook is a descendant, too, and must not be stopped with the command's leftover
@@ -220,10 +230,9 @@ impl PromotableProcess {
         let is_demoting = self.promoted_term.as_ref().is_some_and(PromotedTerm::is_demoting);
         if self.kill_deadline.is_none() && work.exit_status.is_some() && !is_demoting {
             let left = work.remaining_drain_time(drain_timeout);
-            self.kill_deadline =
-                Some(left.map_or(KillDeadline::after(now.at, stop_grace), |left| {
-                    KillDeadline::drain(now.at, left)
-                }));
+            self.kill_deadline = Some(left.map_or(KillDeadline::after(now.at, stop_grace), |left| {
+                KillDeadline::after_drain(now.at, left)
+            }));
             if left.is_none() && !work.was_killed() {
                 work.mark_children_stopped("server_ended");
             }
@@ -236,8 +245,10 @@ impl PromotableProcess {
             tracing::info!(election = %self.link.name(), "stopping the command");
             work.request_stop(stop_signal);
             // Allow at least `timing.stopGrace`, because a demotion may have used up most of the drain timeout.
-            self.kill_deadline =
-                Some(KillDeadline::drain(now.at, drain_deadline.observer_elapsed(now.at).max(stop_grace)));
+            self.kill_deadline = Some(KillDeadline::after_drain(
+                now.at,
+                drain_deadline.observer_elapsed(now.at).max(stop_grace),
+            ));
         }
         if self.kill_deadline.is_some() || work.exit_status.is_some() {
             // Cancel the health check, because a hanging check would count as a remaining process.
@@ -272,7 +283,7 @@ impl PromotableProcess {
         }
     }
 
-    fn start(&mut self, spawner: &mut Spawner, policy: &mut Policy) {
+    fn start(&mut self, spawner: &mut Spawner, policy: &mut SupervisionPolicy) {
         let now = clock::now().at;
         let election = self.link.name();
         match spawner.start_command(None) {
@@ -291,7 +302,7 @@ impl PromotableProcess {
 
     /// Handles the exit of the command's last process. Decides between exit and backoff before it confirms to
     /// the election that the work has stopped, because the election may end right after that.
-    fn finish(&mut self, kill_timer: &mut KillTimer, spawner: &Spawner, policy: &mut Policy) {
+    fn finish(&mut self, kill_timer: &mut KillTimer, spawner: &Spawner, policy: &mut SupervisionPolicy) {
         let Some(work) = self.work.take() else { return };
         self.kill_deadline = None;
         self.health_failure = Box::pin(std::future::pending());
@@ -319,7 +330,7 @@ impl PromotableProcess {
         }
         let Some(mut promoted_term) = promoted_term else { return };
         if !promoted_term.was_demoted() {
-            self.cleanup = CleanupDemotion::start(
+            self.cleanup_demotion = CleanupDemotion::start(
                 self.link.name(),
                 &self.plan.task,
                 &self.roles,
@@ -328,11 +339,11 @@ impl PromotableProcess {
                 self.drain_deadline,
             );
         }
-        match &mut self.cleanup {
+        match &mut self.cleanup_demotion {
             // Keep the lease during the cleanup, unless a demotion has already failed: the next leader does
             // not wait for a retry.
-            Some(cleanup) if !promoted_term.has_demotion_failed() => {
-                cleanup.close_confirmations = Some(promoted_term.lease.close_confirmations);
+            Some(cleanup_demotion) if !promoted_term.has_demotion_failed() => {
+                cleanup_demotion.close_confirmations = Some(promoted_term.lease.close_confirmations);
             }
             Some(_) => {
                 self.link.report(Report::Preparing(true));
@@ -343,7 +354,12 @@ impl PromotableProcess {
     }
 
     /// Ends the term after a successful demotion. The command keeps running as a standby.
-    fn finish_demotion(&self, promoted_term: PromotedTerm, kill_timer: &mut KillTimer, policy: &mut Policy) {
+    fn finish_demotion(
+        &self,
+        promoted_term: PromotedTerm,
+        kill_timer: &mut KillTimer,
+        policy: &mut SupervisionPolicy,
+    ) {
         kill_timer.disarm_or_log();
         tracing::info!(election = %self.link.name(), term = promoted_term.lease.term, "command demoted");
         self.link.report(Report::Work(promoted_term.lease.term, WorkState::Stopped));
@@ -361,14 +377,15 @@ impl PromotableProcess {
         let sweep =
             self.work.as_ref().filter(|work| work.was_killed()).map(|_| now.plus(KILL_RETRY_INTERVAL));
         let promoted_term = self.promoted_term.as_ref().map(PromotedTerm::next_wakeup);
-        let cleanup = self.cleanup.as_ref().map(|cleanup| cleanup.kill_deadline);
+        let cleanup_demotion =
+            self.cleanup_demotion.as_ref().map(|cleanup_demotion| cleanup_demotion.kill_deadline);
         let search =
             self.work.as_ref().and_then(|work| work.next_orphan_scan).filter(|search| now.is_before(*search));
         let next = [
             start,
             self.kill_deadline.map(|kill_deadline| kill_deadline.kill_at),
             promoted_term,
-            cleanup,
+            cleanup_demotion,
             search,
         ]
         .into_iter()

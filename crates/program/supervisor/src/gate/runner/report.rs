@@ -11,7 +11,7 @@ use quorate_proto::Term;
 use quorate_work_contract::{CutOff, FailureCause, JobEnd, RunResult, WorkEnd, WorkState};
 use serde::{Deserialize, Serialize};
 
-use super::health_wait::{HealthEvidence, HealthWait};
+use super::health_wait::{FirstHealthCheckWait, HealthEvidence};
 use super::policy::Backoffs;
 use crate::gate::health::HealthCheck;
 use crate::gate::{Election, Leadership};
@@ -63,7 +63,7 @@ pub enum Report {
 pub(super) struct ElectionLink {
     pub(super) election: Box<dyn Election>,
     leadership: RefCell<Arc<dyn Leadership>>,
-    health_wait: RefCell<HealthWait>,
+    health_wait: RefCell<FirstHealthCheckWait>,
 }
 
 impl ElectionLink {

@@ -13,7 +13,7 @@ use super::work::ProcessTree;
 use super::{Backoffs, CommandPlan, OnExit};
 
 /// The shortest time between two starts. A run that takes less is *short*.
-pub(super) const MIN_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const MIN_RESTART_INTERVAL: Duration = Duration::from_secs(1);
 /// How many consecutive short runs cause a handover. The command may be unable to work on this host.
 const MAX_SHORT_RUNS: u32 = 10;
 
@@ -51,7 +51,7 @@ impl ShortRunCounter {
         backoffs.exit.reset();
         backoffs.health.reset_after(clock::now().at.observer_elapsed(self.started_at));
         self.consecutive_short_runs =
-            if work.ran_for() < MIN_INTERVAL { self.consecutive_short_runs + 1 } else { 0 };
+            if work.ran_for() < MIN_RESTART_INTERVAL { self.consecutive_short_runs + 1 } else { 0 };
         if self.consecutive_short_runs == MAX_SHORT_RUNS {
             tracing::warn!(election = %work.election, term = work.term, runs = MAX_SHORT_RUNS,
                 "the command keeps ending within a second, so another candidate gets its turn: let it wait for work, and \

@@ -12,11 +12,11 @@ const CAP_KILL: u64 = 1 << 5;
 const CAP_SETUID: u64 = 1 << 7;
 /// The bounds of the interval between permission checks. The interval equals the command's age, because most
 /// commands change their user at startup, and each check reads a file for every thread of the work.
-const MIN_INTERVAL: Duration = Duration::from_secs(1);
-const MAX_INTERVAL: Duration = Duration::from_mins(1);
+const MIN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_CHECK_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The permission to signal the processes of one run of a command.
-pub(super) struct SignalPermission {
+pub(super) struct SignalPermissionMonitor {
     term: Option<Term>,
     started_at: Moment,
     /// When to test the permission next; `None` if no further check is needed.
@@ -24,9 +24,9 @@ pub(super) struct SignalPermission {
     has_logged: bool,
 }
 
-impl SignalPermission {
+impl SignalPermissionMonitor {
     pub(super) fn new(term: Option<Term>, now: Moment) -> Self {
-        Self { term, started_at: now, next_check: Some(now.plus(MIN_INTERVAL)), has_logged: false }
+        Self { term, started_at: now, next_check: Some(now.plus(MIN_CHECK_INTERVAL)), has_logged: false }
     }
 
     /// Tests the permission to signal the work, if a check is due. No timer is needed, because each renewal
@@ -36,7 +36,7 @@ impl SignalPermission {
             return;
         }
         self.log_refused(processes::signal_descendants(None).unwrap_or_default().refused);
-        let interval = now.observer_elapsed(self.started_at).clamp(MIN_INTERVAL, MAX_INTERVAL);
+        let interval = now.observer_elapsed(self.started_at).clamp(MIN_CHECK_INTERVAL, MAX_CHECK_INTERVAL);
         self.next_check = (!self.has_logged).then(|| now.plus(interval));
     }
 

@@ -19,7 +19,7 @@ use tokio::sync::mpsc;
 
 use super::kill_deadline::KillDeadline;
 use super::lease::Lease;
-use super::policy::Policy;
+use super::policy::SupervisionPolicy;
 use super::spawner::Spawner;
 use super::work::KillReason;
 use super::{ElectionLink, GateCommand, Report};
@@ -46,7 +46,7 @@ pub(super) struct PromotedTerm {
     /// The promotion or demotion that runs now.
     hook: Option<Hook>,
     /// Why the command must be demoted, and when it is killed if the demotion has not succeeded.
-    end: Option<(EndReason, KillDeadline)>,
+    scheduled_demotion: Option<(EndReason, KillDeadline)>,
     /// The demotion has failed, or has not ended in time.
     has_demotion_failed: bool,
     /// Whether `--demote` has succeeded after the command itself had exited.
@@ -56,12 +56,12 @@ pub(super) struct PromotedTerm {
 struct Hook {
     child: Child,
     started_at: Moment,
-    promotes: bool,
+    is_promotion: bool,
 }
 
 impl Hook {
-    fn start(spawner: &Spawner, line: &str, term: Term, promotes: bool) -> io::Result<Self> {
-        Ok(Self { child: spawner.start_role_hook(line, term)?, started_at: clock::now().at, promotes })
+    fn start(spawner: &Spawner, line: &str, term: Term, is_promotion: bool) -> io::Result<Self> {
+        Ok(Self { child: spawner.start_role_hook(line, term)?, started_at: clock::now().at, is_promotion })
     }
 }
 
@@ -74,7 +74,7 @@ impl PromotedTerm {
         now: Moment,
         kill_timer: &mut KillTimer,
         spawner: &Spawner,
-        policy: &mut Policy,
+        policy: &mut SupervisionPolicy,
     ) -> Option<Self> {
         let term = lease.term;
         let election = link.name();
@@ -89,7 +89,7 @@ impl PromotedTerm {
                 roles: roles.clone(),
                 lease,
                 hook: Some(hook),
-                end: None,
+                scheduled_demotion: None,
                 has_demotion_failed: false,
                 is_demoted: false,
             }),
@@ -110,9 +110,9 @@ impl PromotedTerm {
         now: Now,
     ) {
         self.lease.apply_renewals(kill_timer, now.at);
-        if self.end.is_none() {
-            let end = self.lease.check_soft_deadline(gate_commands, now);
-            self.schedule_demotion(end);
+        if self.scheduled_demotion.is_none() {
+            let scheduled_demotion = self.lease.check_soft_deadline(gate_commands, now);
+            self.schedule_demotion(scheduled_demotion);
         }
     }
 
@@ -124,16 +124,16 @@ impl PromotedTerm {
         has_ended: bool,
         now: Now,
         spawner: &Spawner,
-        policy: &mut Policy,
+        policy: &mut SupervisionPolicy,
     ) -> bool {
         if let Some(hook) = &mut self.hook {
             let Ok(ended) = hook.child.ended.try_recv() else {
                 let is_late = !now.at.is_before(hook.started_at.plus(self.roles.promote_timeout));
-                if hook.promotes && (is_late || has_ended || self.end.is_some()) {
+                if hook.is_promotion && (is_late || has_ended || self.scheduled_demotion.is_some()) {
                     // The child has not been reaped, so its PID cannot have been reused.
                     let _ = killpg(hook.child.pid, Signal::SIGKILL);
                 }
-                let is_over = !hook.promotes
+                let is_over = !hook.is_promotion
                     && self.kill_deadline().is_some_and(|kill_deadline| !now.at.is_before(kill_deadline));
                 if is_over && !std::mem::replace(&mut self.has_demotion_failed, true) {
                     tracing::error!(election = %self.link.name(), term = self.lease.term,
@@ -141,12 +141,12 @@ impl PromotedTerm {
                 }
                 return false;
             };
-            let promotes = hook.promotes;
+            let is_promotion = hook.is_promotion;
             let took = now.at.observer_elapsed(hook.started_at);
             self.hook = None;
-            match (promotes, ended.code) {
+            match (is_promotion, ended.code) {
                 // The command has exited. Any processes that it left behind will be killed.
-                (promotes, code) if has_ended => self.is_demoted = !promotes && code == 0,
+                (is_promotion, code) if has_ended => self.is_demoted = !is_promotion && code == 0,
                 (false, 0) => return true,
                 (false, code) => {
                     tracing::error!(election = %self.link.name(), term = self.lease.term, code,
@@ -156,7 +156,7 @@ impl PromotedTerm {
                 (true, _) => self.record_promotion(ended, took, policy),
             }
         }
-        if let Some((reason, _)) = self.end
+        if let Some((reason, _)) = self.scheduled_demotion
             && !has_ended
             && !self.has_demotion_failed
         {
@@ -179,12 +179,12 @@ impl PromotedTerm {
         }
     }
 
-    fn record_promotion(&self, ended: ProcessExit, took: Duration, policy: &mut Policy) {
+    fn record_promotion(&self, ended: ProcessExit, took: Duration, policy: &mut SupervisionPolicy) {
         let election = self.link.name();
         let term = self.lease.term;
         let code = ended.code;
         let took_ms = whole_ms(took);
-        if self.end.is_some() {
+        if self.scheduled_demotion.is_some() {
             tracing::info!(%election, term, took_ms, "leadership ended during the promotion");
         } else if code == 0 {
             tracing::info!(%election, term, took_ms, "command promoted");
@@ -197,17 +197,17 @@ impl PromotedTerm {
     }
 
     /// Records why the term ends and when the command is killed. A later call can only bring the kill forward.
-    pub(super) fn schedule_demotion(&mut self, end: Option<(EndReason, KillDeadline)>) {
-        self.end = match (self.end, end) {
+    pub(super) fn schedule_demotion(&mut self, scheduled_demotion: Option<(EndReason, KillDeadline)>) {
+        self.scheduled_demotion = match (self.scheduled_demotion, scheduled_demotion) {
             (Some((reason, before)), Some((_, kill_deadline))) => {
                 Some((reason, before.earliest(kill_deadline)))
             }
-            (before, end) => before.or(end),
+            (before, scheduled_demotion) => before.or(scheduled_demotion),
         };
     }
 
     pub(super) fn is_demoting(&self) -> bool {
-        self.hook.as_ref().is_some_and(|hook| !hook.promotes)
+        self.hook.as_ref().is_some_and(|hook| !hook.is_promotion)
     }
 
     /// Whether a demotion has failed, or has not ended in time.
@@ -217,18 +217,18 @@ impl PromotedTerm {
 
     /// Whether a demotion has succeeded. Call only after all processes have exited.
     pub(super) fn was_demoted(&mut self) -> bool {
-        let demotion = self.hook.as_mut().filter(|hook| !hook.promotes);
+        let demotion = self.hook.as_mut().filter(|hook| !hook.is_promotion);
         let ended = demotion.and_then(|hook| hook.child.ended.try_recv().ok());
         self.is_demoted || ended.is_some_and(|ended| ended.code == 0)
     }
 
     pub(super) fn reason(&self) -> Option<EndReason> {
-        self.end.map(|(reason, _)| reason)
+        self.scheduled_demotion.map(|(reason, _)| reason)
     }
 
     /// When the command is killed unless it has been demoted; `None` while the term continues.
     pub(super) fn kill_deadline(&self) -> Option<Moment> {
-        let (_, kill_deadline) = self.end?;
+        let (_, kill_deadline) = self.scheduled_demotion?;
         Some(if self.has_demotion_failed {
             Moment::default()
         } else {
@@ -248,7 +248,7 @@ impl PromotedTerm {
 
     /// When to check the deadlines again, at the latest.
     pub(super) fn next_wakeup(&self) -> Moment {
-        let promotion = self.hook.as_ref().filter(|hook| hook.promotes);
+        let promotion = self.hook.as_ref().filter(|hook| hook.is_promotion);
         let late = promotion.map(|hook| hook.started_at.plus(self.roles.promote_timeout));
         let next = self.kill_deadline().unwrap_or(self.lease.claim.soft);
         late.map_or(next, |late| late.earliest(next))

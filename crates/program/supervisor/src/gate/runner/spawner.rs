@@ -11,7 +11,7 @@ use futures_util::future::LocalBoxFuture;
 use quorate_proto::Term;
 
 use super::health_wait::HealthEvidence;
-use super::priority::{QuotaSource, WorkPriority};
+use super::priority::{CpuQuotaSource, WorkPriority};
 use super::{CommandPlan, ElectionLink, Environment, Report, outer_leases, set_environment};
 use crate::gate::LeaseName;
 use crate::gate::children::{Child, Children};
@@ -29,7 +29,11 @@ pub(super) struct Spawner {
 }
 
 impl Spawner {
-    pub(super) fn new(plan: Rc<CommandPlan>, link: Rc<ElectionLink>, quota: QuotaSource) -> io::Result<Self> {
+    pub(super) fn new(
+        plan: Rc<CommandPlan>,
+        link: Rc<ElectionLink>,
+        quota: CpuQuotaSource,
+    ) -> io::Result<Self> {
         Ok(Self { plan, link, children: Children::new()?, priority: WorkPriority::new(quota) })
     }
 
@@ -66,7 +70,7 @@ impl Spawner {
         let LeaseName { election, slot, label } = self.link.leadership().lease_name();
         environment.push(("QUORATE_ELECTION".to_owned(), Some(election.into())));
         environment.push(("QUORATE_SLOT".to_owned(), Some(slot.to_string().into())));
-        environment.extend(term.map(|term| outer_leases::variable(&label, term)));
+        environment.extend(term.map(|term| outer_leases::held_leases_env_var(&label, term)));
         environment.push(("QUORATE_TERM".to_owned(), term.map(|term| term.to_string().into())));
         environment
     }
@@ -94,7 +98,7 @@ impl Spawner {
         term: Option<Term>,
     ) -> LocalBoxFuture<'static, String> {
         let Some(check) = check else { return Box::pin(pending()) };
-        let handlers = self.handlers(term);
+        let handlers = self.probe_runner(term);
         let link = Rc::clone(&self.link);
         let on_pass = move || link.record_healthy(HealthEvidence::PassedCheck);
         Box::pin(async move { check.until_unhealthy(&handlers, on_pass).await })
@@ -107,7 +111,7 @@ impl Spawner {
             return Box::pin(pending());
         }
         let lifecycle = self.plan.lifecycle.clone();
-        let handlers = self.handlers(Some(term));
+        let handlers = self.probe_runner(Some(term));
         let link = Rc::clone(&self.link);
         Box::pin(async move {
             lifecycle.until_failure(&handlers, |state| link.report(Report::Work(term, state))).await
@@ -117,7 +121,7 @@ impl Spawner {
     /// The `preStop` hook, if there is one. Its failure is only logged: the work is stopped anyway.
     pub(super) fn pre_stop(&self, term: Term) -> Option<LocalBoxFuture<'static, ()>> {
         let hook = self.plan.lifecycle.pre_stop.clone()?;
-        let handlers = self.handlers(Some(term));
+        let handlers = self.probe_runner(Some(term));
         Some(Box::pin(async move {
             let election = &handlers.election;
             tracing::info!(election, term, "running the preStop hook");
@@ -127,7 +131,7 @@ impl Spawner {
         }))
     }
 
-    fn handlers(&self, term: Option<Term>) -> ProbeRunner {
+    fn probe_runner(&self, term: Option<Term>) -> ProbeRunner {
         ProbeRunner {
             election: self.link.name(),
             host: self.plan.lifecycle.host.clone(),

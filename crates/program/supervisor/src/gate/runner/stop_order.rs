@@ -20,16 +20,16 @@ pub(super) const UNLIMITED_DEPTH: usize = usize::MAX;
 
 /// The progress of the stop signal through the processes of one run of a command.
 #[derive(Default)]
-pub(super) struct StopOrder {
+pub(super) struct StopSignalSequencer {
     signalled: BTreeSet<Pid>,
     /// When each child of a signalled shell is due.
     shell_children: BTreeMap<Pid, Moment>,
 }
 
-impl StopOrder {
+impl StopSignalSequencer {
     /// Returns the processes that have to be signalled now. All down to `max_depth` are due at once.
     /// `processes` lists parents before their children.
-    pub(super) fn take_due(
+    pub(super) fn take_processes_to_signal(
         &mut self,
         processes: &[Descendant],
         max_depth: usize,

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::kill_deadline::KillDeadline;
 use super::lease::Lease;
-use super::policy::Policy;
+use super::policy::SupervisionPolicy;
 use super::spawner::Spawner;
 use super::work::{KILL_RETRY_INTERVAL, KillReason, ProcessTree};
 use super::{CommandPlan, ElectionLink, GateCommand, OnExit, Report, leftovers, stops_standby};
@@ -50,7 +50,7 @@ impl LeaderRun {
         term: Term,
         kill_timer: &mut KillTimer,
         spawner: &mut Spawner,
-        policy: &mut Policy,
+        policy: &mut SupervisionPolicy,
     ) -> Option<Self> {
         let now = clock::now();
         let lease = Lease::for_term(link, term, plan.task.drain_timeout, now)?;
@@ -90,7 +90,7 @@ impl LeaderRun {
         gate_commands: &mut mpsc::Receiver<GateCommand>,
         kill_timer: &mut KillTimer,
         spawner: &Spawner,
-        policy: &mut Policy,
+        policy: &mut SupervisionPolicy,
     ) {
         let now = clock::now();
         self.lease.apply_renewals(kill_timer, now.at);
@@ -112,7 +112,7 @@ impl LeaderRun {
                 "the preStop hook is cut short: the time to stop or the lease is nearly over");
             self.send_stop_signal();
         }
-        if self.may_miss_kill(now.at) && cpu::throttling().is_some() {
+        if self.may_miss_kill_deadline(now.at) && cpu::throttling().is_some() {
             policy.kill_or_exit(&mut self.work, KillReason::HardDeadline, now.at, self.lease.exit_timeout());
             self.tighten_kill_deadline(KillDeadline::after(now.at, Duration::ZERO));
             tracing::warn!(election = %self.link.name(), term = self.lease.term,
@@ -151,7 +151,7 @@ impl LeaderRun {
             self.link.report(Report::Work(self.lease.term, state));
             // A forwarded signal that has stopped the command is meant for its leftover processes, too.
             if let Some(left) = self.work.remaining_drain_time(self.plan.task.drain_timeout) {
-                return self.tighten_kill_deadline(KillDeadline::drain(now, left));
+                return self.tighten_kill_deadline(KillDeadline::after_drain(now, left));
             }
             self.children_deadline = Some(now.plus(leftovers::timeout(&self.plan, ended.code)));
         }
@@ -161,7 +161,7 @@ impl LeaderRun {
             self.work.mark_children_stopped(if is_past_max_hold {
                 "hold_at_most"
             } else {
-                leftovers::TIMED_OUT
+                leftovers::CHILDREN_TIMEOUT_REASON
             });
             self.tighten_kill_deadline(KillDeadline::after(now, self.plan.task.stop_grace));
         }
@@ -221,7 +221,7 @@ impl LeaderRun {
         &mut self,
         failure: &ProbeFailure,
         spawner: &Spawner,
-        policy: &mut Policy,
+        policy: &mut SupervisionPolicy,
     ) {
         let now = clock::now().at;
         let pause = policy.backoffs.exit.next_delay(now.observer_elapsed(self.work.started_at));
@@ -232,7 +232,7 @@ impl LeaderRun {
         policy.hand_over(pause, true);
         let drain_timeout = self.plan.task.drain_timeout;
         let time = failure.grace_period.map_or(drain_timeout, |time| time.min(drain_timeout));
-        self.stop(EndReason::Resigned, KillDeadline::drain(now, time), spawner);
+        self.stop(EndReason::Resigned, KillDeadline::after_drain(now, time), spawner);
     }
 
     /// Stops a command that has exceeded `--hold-at-most`, and reports it as failed. For work that is already
@@ -257,7 +257,7 @@ impl LeaderRun {
 
     /// Whether the lease is running out, and this thread has woken so late that the same delay at the hard
     /// deadline would let the kernel's timer kill this process before it has killed the work.
-    fn may_miss_kill(&self, now: Moment) -> bool {
+    fn may_miss_kill_deadline(&self, now: Moment) -> bool {
         let claim = &self.lease.claim;
         let is_in_grace =
             !now.plus(self.plan.task.stop_grace).is_before(claim.hard) && now.is_before(claim.hard);

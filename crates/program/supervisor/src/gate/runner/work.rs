@@ -11,9 +11,9 @@ use tokio::sync::oneshot;
 
 use super::CommandPlan;
 use super::kill_deadline::KillDeadline;
-use super::leftovers::TIMED_OUT;
-use super::rights::SignalPermission;
-use super::stop_order::{StopOrder, UNLIMITED_DEPTH};
+use super::leftovers::CHILDREN_TIMEOUT_REASON;
+use super::rights::SignalPermissionMonitor;
+use super::stop_order::{StopSignalSequencer, UNLIMITED_DEPTH};
 use crate::gate::CLOSE_GRACE_PERIOD;
 use crate::gate::children::Child;
 use crate::gate::signal_forwarding::may_stop_command;
@@ -65,18 +65,18 @@ pub(super) struct ProcessTree {
     /// Why the leadership ended, if its end stopped the processes that the command had left behind.
     pub(super) children_stop_reason: Option<EndReason>,
     ended_at: Moment,
-    stop_order: StopOrder,
+    stop_order: StopSignalSequencer,
     has_signalled_all: bool,
     /// When to search again for orphaned processes that have not received the stop signal yet.
     pub(super) next_orphan_scan: Option<Moment>,
-    killed: Option<Moment>,
+    killed_at: Option<Moment>,
     /// Whether permission for the first SIGKILL was denied for every process.
     was_kill_denied: bool,
     is_stuck: bool,
     has_logged_survivors: bool,
-    pub(super) signal_permission: SignalPermission,
+    pub(super) signal_permission: SignalPermissionMonitor,
     /// The last forwarded signal that may have asked the command to stop, and when.
-    forwarded: Option<(Signal, Moment)>,
+    last_forwarded_signal: Option<(Signal, Moment)>,
 }
 
 impl ProcessTree {
@@ -93,15 +93,15 @@ impl ProcessTree {
             were_children_stopped: false,
             children_stop_reason: None,
             ended_at: now,
-            stop_order: StopOrder::default(),
+            stop_order: StopSignalSequencer::default(),
             has_signalled_all: false,
             next_orphan_scan: None,
-            killed: None,
+            killed_at: None,
             was_kill_denied: false,
             is_stuck: false,
             has_logged_survivors: false,
-            signal_permission: SignalPermission::new(term, now),
-            forwarded: None,
+            signal_permission: SignalPermissionMonitor::new(term, now),
+            last_forwarded_signal: None,
         }
     }
 
@@ -118,7 +118,7 @@ impl ProcessTree {
     }
 
     pub(super) fn was_killed(&self) -> bool {
-        self.killed.is_some()
+        self.killed_at.is_some()
     }
 
     /// Whether a kill has been tried, and was permitted for some process.
@@ -129,7 +129,8 @@ impl ProcessTree {
     /// Returns `true` once, when the processes of a command that has exited or exceeded `--hold-at-most` have
     /// survived their kill for [`CLOSE_GRACE_PERIOD`].
     pub(super) fn detect_stuck(&mut self, now: Moment) -> bool {
-        let is_late = self.killed.is_some_and(|killed| now.observer_elapsed(killed) > CLOSE_GRACE_PERIOD);
+        let is_late =
+            self.killed_at.is_some_and(|killed_at| now.observer_elapsed(killed_at) > CLOSE_GRACE_PERIOD);
         (self.exit_status.is_some() || self.is_past_max_hold)
             && is_late
             && !std::mem::replace(&mut self.is_stuck, true)
@@ -150,7 +151,7 @@ impl ProcessTree {
 
     pub(super) fn forward(&mut self, signal: Signal, now: Moment) {
         if may_stop_command(signal) {
-            self.forwarded = Some((signal, now));
+            self.last_forwarded_signal = Some((signal, now));
         }
         // Ignore errors, because the command may be exiting.
         let _ = self.signal(signal);
@@ -165,7 +166,7 @@ impl ProcessTree {
     /// The remaining drain timeout, if the command exited in time after a forwarded signal that may have
     /// asked it to stop. The exit code does not matter, because a server that was asked to stop exits with 0.
     pub(super) fn remaining_drain_time(&self, drain_timeout: Duration) -> Option<Duration> {
-        let (_, forwarded_at) = self.forwarded?;
+        let (_, forwarded_at) = self.last_forwarded_signal?;
         drain_timeout.checked_sub(self.ended_at.observer_elapsed(forwarded_at))
     }
 
@@ -189,7 +190,7 @@ impl ProcessTree {
     /// Records that the command's leftover processes have to stop now, and logs a warning.
     pub(super) fn mark_children_stopped(&mut self, reason: &str) {
         self.were_children_stopped = true;
-        let remedy = (reason == TIMED_OUT)
+        let remedy = (reason == CHILDREN_TIMEOUT_REASON)
             .then_some("let the command wait for them or end them, or raise --children-timeout");
         tracing::warn!(election = %self.election, term = self.term, reason, remedy,
             "stopping the processes that the command left behind: their work may be incomplete");
@@ -197,13 +198,13 @@ impl ProcessTree {
 
     /// The last forwarded signal that may have asked the command to stop.
     pub(super) fn last_forwarded(&self) -> Option<Signal> {
-        self.forwarded.map(|(signal, _)| signal)
+        self.last_forwarded_signal.map(|(signal, _)| signal)
     }
 
     /// The forwarded signal that ended the command. A shell that dies of a signal has not passed the signal
     /// on to its children.
     fn fatal_forwarded_signal(&self) -> Option<Signal> {
-        let (signal, _) = self.forwarded?;
+        let (signal, _) = self.last_forwarded_signal?;
         self.exit_status.filter(|ended| ended.is_caused_by(signal)).map(|_| signal)
     }
 
@@ -211,7 +212,7 @@ impl ProcessTree {
         if self.exit_status.is_none() { kill(self.pid, signal) } else { Ok(()) }
     }
 
-    /// Once the command has exited, sends the stop signal to the processes that are due by the [`StopOrder`].
+    /// Once the command has exited, sends the stop signal to the processes that are due by the [`StopSignalSequencer`].
     /// `claim` is `None` on a standby.
     pub(super) fn signal_leftovers(
         &mut self,
@@ -232,7 +233,7 @@ impl ProcessTree {
             if self.has_signalled_all { UNLIMITED_DEPTH } else { plan.isolation.command_tree_depth() };
         // If `/proc` cannot be read, the leftover processes get no stop signal, and are killed later.
         let found = processes::find_descendants().unwrap_or_default();
-        let due = self.stop_order.take_due(&found, max_depth, kill_deadline.kill_at, now);
+        let due = self.stop_order.take_processes_to_signal(&found, max_depth, kill_deadline.kill_at, now);
         self.signal_permission.log_refused(processes::signal_each(&due, Some(stop_signal)).refused);
         // A suspended process cannot handle the stop signal.
         processes::signal_each(&due, Some(Signal::SIGCONT));
@@ -265,7 +266,7 @@ impl ProcessTree {
         // If /proc cannot be read, only the group is killed.
         let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
         self.signal_permission.log_refused(killed.refused);
-        if self.killed.is_none() {
+        if self.killed_at.is_none() {
             self.was_kill_denied = killed.found > 0 && killed.unkillable.len() == killed.found;
             tracing::debug!(
                 election = self.election,
@@ -275,7 +276,7 @@ impl ProcessTree {
                 "killed the command and its descendants"
             );
         }
-        let since = *self.killed.get_or_insert(now);
+        let since = *self.killed_at.get_or_insert(now);
         if !self.has_logged_survivors && now.observer_elapsed(since) > timeout {
             self.has_logged_survivors = true;
             tracing::error!(

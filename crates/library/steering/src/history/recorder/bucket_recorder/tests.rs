@@ -51,7 +51,7 @@ fn history_is_incomplete_until_last_two_leaders_write() {
 fn removing_election_drops_cached_history() {
     let handle = DriverHandle::new(CandidateInfo::example("orders", RETRY_INTERVAL), clock::now());
     let mut record = BucketRecorder::default();
-    record.add(Bucket::Singles, handle.for_steering());
+    record.add(Bucket::SingleElections, handle.for_steering());
     record.known = ["orders", "other"].map(|name| tenure! { election: name.to_owned() }.note()).into();
     record.remove(&handle.for_steering());
     assert_eq!(record.known.iter().filter_map(election_of).collect::<Vec<_>>(), ["other"]);
