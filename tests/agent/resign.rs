@@ -332,7 +332,7 @@ fn token_authorizes_proxied_requests_and_can_be_rotated() {
     let stale = directory.path().join("stale");
     std::fs::write(&stale, "first-token").unwrap();
     let (code, _, err) = resign(&["--address", &address, "--token-file", stale.to_str().unwrap()]);
-    assert!(code == Some(1) && err.contains("refuses: the token does not match"), "{err}");
+    assert!(code == Some(1) && err.contains("refuses: the token is not the one"), "{err}");
 }
 
 #[test]

@@ -40,7 +40,7 @@ pub(super) fn advice(text: &str) -> Option<InvalidText> {
         None => Some(LikelyAddress::from_bare(text)).filter(|guess| !guess.addresses.is_empty())?,
     };
     Some(InvalidText {
-        rule: format!("is not spelt as Quorate reads it, which is {}", guess.url()),
+        rule: format!("has an unsupported format; the equivalent URL is {}", guess.url()),
         remedy: if guess.has_password {
             "write that, with the password percent-encoded; or leave the password out, and name a file that has it"
         } else {
