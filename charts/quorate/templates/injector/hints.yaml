@@ -73,7 +73,7 @@ spec:
         status.?currentNumberScheduled.orValue(0) > 0 || request.kind.kind == 'CronJob' && has(status.active))
   validations:
     {{- if not (include "quorate.isFor02" .) }}
-    # `warn_of_sharing` in crates/program/inject/src/candidate.rs has the same rule.
+    # `warn_of_shared_election` in crates/program/inject/src/candidate.rs has the same rule.
     - expression: >-
         !variables.needsAdvice || variables.elections[0].startsWith(request.namespace + '/') ||
         ['quorate.dev/election', 'quorate.dev/options'].exists(key, string(variables.annotations[?key].orValue('')).contains('$(POD_NAMESPACE)'))

@@ -290,8 +290,8 @@ impl Candidate {
     }
 
     /// Replaces the polls that are due at `now` with other elections' readings of the voters' clocks from `known`, if
-    /// all polls [can be shared](Self::shares_poll). Sharing saves one call of `handle` per voter. The caller must
-    /// pass an event to `handle` afterwards.
+    /// all polls [can be shared](Self::instance_for_shared_poll). Sharing saves one call of `handle` per voter. The
+    /// caller must pass an event to `handle` afterwards.
     pub fn reuse_shared_polls(&mut self, now: Moment, known: impl Fn(VoterIndex) -> Option<KnownVoter>) {
         if !self.engine.is_poll_round_due(&self.voters, now) {
             return;

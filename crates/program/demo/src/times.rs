@@ -47,7 +47,7 @@ pub(super) struct DemoTiming {
     /// the last renewal.
     pub(super) election_limit: Duration,
     /// The time limit from SIGTERM at the leader until the next leader. Shorter than an expiry of the lease,
-    /// which takes `takeover_wait` from the last renewal, at most `renew` before the signal.
+    /// which takes `takeover_wait` from the last renewal, at most `renew_interval` before the signal.
     pub(super) hand_over_limit: Duration,
     /// The time limit from a restarted voter's first response until it votes and stores the lease again: two renewals.
     pub(super) rejoin_limit: Duration,

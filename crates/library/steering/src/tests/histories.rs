@@ -37,7 +37,7 @@ fn shows_tenure(handle: &SteeringHandle) -> bool {
 }
 
 #[tokio::test]
-async fn history_loads_despite_constant_flushes_and_silent_voter() {
+async fn history_loads_despite_repeated_recorder_flushes_and_silent_voter() {
     let servers = Servers::new(3);
     // Longer than this test waits.
     let note_store = note_store(&node(&servers.urls()), TTL);

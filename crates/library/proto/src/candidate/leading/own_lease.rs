@@ -94,7 +94,7 @@ impl OwnLease {
     }
 
     /// The send time of the latest confirm that the voter acknowledged, even if it has lost the lease since.
-    pub(super) fn confirmed_at(&self, voter: VoterIndex) -> Option<Moment> {
+    pub(super) fn acked_renewal_sent_at(&self, voter: VoterIndex) -> Option<Moment> {
         self.responses[voter].confirmed
     }
 

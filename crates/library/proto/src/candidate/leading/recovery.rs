@@ -76,7 +76,7 @@ pub(super) fn refusal_reason(
     shared: Option<&KnownVoter>,
 ) -> Option<&'static str> {
     let tracked = &cx.voters[voter];
-    let renewed = lease.confirmed_at(voter).unwrap_or_default();
+    let renewed = lease.acked_renewal_sent_at(voter).unwrap_or_default();
     // Data that was first seen after the last renewal is not the data that had the lease.
     let had_lease = tracked.incarnation().is_some_and(|seen| seen.since.is_at_or_before(renewed));
     let Some(before) = tracked.observation().filter(|_| had_lease) else {

@@ -98,7 +98,7 @@ impl Listing {
             .into_iter()
             .zip(sets)
             .map(|(report, set)| add_inventory_details(report, set, inventory));
-        let elections: Vec<_> = elections.filter(|election| is_in_use(election, inventory)).collect();
+        let elections: Vec<_> = elections.filter(|election| should_be_listed(election, inventory)).collect();
         let is_held =
             |lock: &ElectionSummary| matches!(lock.state, State::Leading | State::Unclear | State::NoQuorum);
         let sets: Vec<_> = inventory.sets.iter().map(|set| SetSummary::new(set, &elections)).collect();
@@ -205,7 +205,7 @@ fn add_inventory_details(
 
 /// Whether to list the election. An election whose candidates have all exited cleanly is left out, even if a
 /// voter that was down still stores it.
-fn is_in_use(election: &ElectionSummary, inventory: &Inventory) -> bool {
+fn should_be_listed(election: &ElectionSummary, inventory: &Inventory) -> bool {
     !matches!(election.state, State::Released | State::Vacant)
         || election.candidate_count > 0
         || inventory.paused.contains(&election.election)
