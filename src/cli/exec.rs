@@ -32,8 +32,8 @@ pub(super) struct ExecArguments {
     /// Run a job on one of the hosts that start it within 30s; the others exit with 0
     #[arg(long, group = SINCE_0_3)]
     once: bool,
-    /// The signal that asks the command to stop. A shell forwards no signals, so let it start a server with `exec`, above
-    /// all for WINCH, which the shell ignores [default: TERM]
+    /// The signal that asks the command to stop. A shell forwards no signals and ignores WINCH, so write
+    /// `sh -c 'exec ./server'` [default: TERM]
     #[arg(long, env = "QUORATE_STOP_SIGNAL", value_name = "SIGNAL", value_parser = parse_signal)]
     stop_signal: Option<Signal>,
     /// What to do when the command exits by itself. release: hand over and campaign again; restart: after exit code 0, rerun

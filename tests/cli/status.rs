@@ -186,7 +186,11 @@ async fn status_reports_dead_voters_and_exits_69_without_quorum() {
     let (text, code) = fixture.status_text();
     assert_contains_all(
         &text,
-        &["unknown: 1 of 3 voters answer, and 2 are needed", "b: ", "c: nothing listens"],
+        &[
+            "unknown: 1 of 3 voters answer for this election, and the quorum is 2",
+            "b: ",
+            "c: nothing listens",
+        ],
     );
     assert_eq!(code, Some(69));
     let (found, code) = fixture.json();

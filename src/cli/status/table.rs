@@ -135,7 +135,9 @@ pub(in crate::cli) fn leader_summary(report: &Report) -> String {
         }
         State::NoQuorum => {
             let answering = report.voters_answering;
-            format!("unknown: {answering} of {voters} voters answer, and {quorum} are needed")
+            format!(
+                "unknown: {answering} of {voters} voters answer for this election, and the quorum is {quorum}"
+            )
         }
     }
 }

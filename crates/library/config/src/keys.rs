@@ -98,7 +98,7 @@ pub const KEYS: &[Key] = &[
     key(VOTERS, "none, must be given", "1, 3, 5, 7 or 9", |c| voters(&c.voters, Listed::Present),
         "The servers that vote: `redis://HOST:PORT`, `redis+sentinel://HOSTS/NAME`, `redis+cluster://HOSTS`. One needs no name. For several, repeat the flag with `NAME=URL`; it replaces the whole list").flag("--voter", "[NAME=]URL"),
     key(FORMER_VOTERS, "none", "1, 3, 5, 7 or 9, written like `voters`", |c| voters(&c.voters, Listed::Former),
-        "The list that `voters` replaces, during a [change of voters](../operate/redis.md#change-the-list-of-voters). Repeat the flag for each").flag("--former-voter", "[NAME=]URL"),
+        "The old list of voters, during a [change of voters](../operate/redis.md#change-the-list-of-voters). Repeat the flag for each").flag("--former-voter", "[NAME=]URL"),
     key(ALLOW_SINGLE_VOTER, "allowed, unless it replaces a longer list", "`true`, `false`", |c| Some(PrintedValue::Switch(c.allow_single_voter)),
         "Whether a single voter is allowed. Nobody leads while it is down, or for one TTL after a failover or a slow restart ([what that costs](../operate/redis.md#start-with-one-existing-server))").flag("--allow-single-voter", "BOOL"),
     key("trustServers", "`none`", "`none`, `data`, `all`", |c| Some(text(c.trust_servers.word())),

@@ -263,8 +263,9 @@ fn check_failure_domains(voters: &[ExaminedVoter], findings: &mut Findings<'_>) 
 fn check_quorum(report: &Report, findings: &mut Findings<'_>) {
     let Report { voters, voters_answering: answering, .. } = report;
     let quorum = format_quorum(report);
-    let what =
-        format!("{answering} of {voters} voters answer as voters of this election, and {quorum} are needed");
+    let what = format!(
+        "{answering} of {voters} voters answer as voters of this election, and the quorum is {quorum}"
+    );
     if !report.has_quorum() {
         findings.failure(
             Topic::Quorum,
