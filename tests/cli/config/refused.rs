@@ -89,7 +89,7 @@ fn invalid_or_duplicate_voter_names_are_refused() {
 fn invalid_voter_url_is_refused() {
     for (url, rule) in [
         ("http://host:6379", "not one of redis://, rediss:// and unix://"),
-        ("host:6379", "which is redis://host:6379: write that"),
+        ("host:6379", "the equivalent URL is redis://host:6379: write that"),
         ("host", "is not a URL"),
         ("redis://", "names no host"),
         ("redis:host", "names no host"),

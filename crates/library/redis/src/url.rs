@@ -314,7 +314,7 @@ mod tests {
     fn invalid_voter_url_is_rejected_with_remedy() {
         for (text, expected) in [
             ("http://host", "use redis:// for plain TCP"),
-            ("host:6379", "which is redis://host:6379"),
+            ("host:6379", "the equivalent URL is redis://host:6379"),
             ("", "redis://host:port"),
             ("redis://", "names no host"),
             ("redis:///3", "names no host"),

@@ -274,7 +274,10 @@ mod tests {
     fn other_client_syntax_error_suggests_valid_url() {
         for (text, url) in SPELLINGS {
             let message = Endpoint::parse(&text.replace("{}", "hunter2")).unwrap_err().to_string();
-            assert!(message.contains(&format!("which is {url}: write that")), "{text}: {message}");
+            assert!(
+                message.contains(&format!("the equivalent URL is {url}: write that")),
+                "{text}: {message}"
+            );
             assert!(Endpoint::parse(url).is_ok(), "{url}");
         }
     }
