@@ -135,7 +135,10 @@ fn status_and_check_report_each_voter_change_stage() {
     assert_eq!(standby.terminate().0, Some(0));
     servers.0.stop(0..2);
     let (code, status) = servers.run(&["status"], BOTH);
-    assert_contains_all(&status, &["3 of 5 voters answer, and 2 of a,b,c plus 2 of c,d,e are needed"]);
+    assert_contains_all(
+        &status,
+        &["3 of 5 voters answer for this election, and the quorum is 2 of a,b,c plus 2 of c,d,e"],
+    );
     assert_eq!(code, Some(69));
     servers.0.resume(0..2);
 
