@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_testkit::manual::DocumentedOutput;
+use quorate_testkit::manual::{DocumentedOutput, page};
 
 use crate::demo::directory::DemoDirectory;
 
@@ -105,6 +105,8 @@ fn every_step_passes_and_demo_cleans_up() {
     assert_eq!(rest.matches("\n  ✔ ").count(), titles.len(), "{text}");
     assert!(text.contains("never two leaders at once; 4 terms") && !text.contains('✘'), "{text}");
     DocumentedOutput::on("start/quickstart.md", "demo").assert_matches(&text);
+    let last_line = text.trim_end().lines().last().unwrap().trim();
+    assert!(last_line.starts_with("make install") && page("../README.md").contains(last_line), "{text}");
     assert!(!text.contains('\x1b') && !text.contains('\r'), "colours and moving lines are for terminals");
     demo.assert_cleaned_up();
 }
@@ -143,6 +145,19 @@ fn ctrl_c_stops_all_demo_processes() {
     assert_eq!(code, Some(1));
     assert!(text.contains("Interrupted"), "{text}");
     demo.assert_cleaned_up();
+}
+
+#[test]
+#[ignore = "slow"]
+fn first_step_shows_readiness_and_metric() {
+    let mut demo = Demo::start();
+    demo.wait_for_text("GET /readyz?role=leader");
+    let without_name = |line: String| line.split_whitespace().skip(1).collect::<Vec<_>>().join(" ");
+    let mut rows: Vec<_> =
+        demo.out.by_ref().lines().take(3).map(|line| without_name(line.unwrap())).collect();
+    rows.sort();
+    let standby = r#"HTTP 503 quorate_is_leader{election="demo"} 0"#;
+    assert_eq!(rows, [r#"HTTP 200 quorate_is_leader{election="demo"} 1"#, standby, standby]);
 }
 
 #[test]

@@ -9,8 +9,8 @@ use quorate_proto::Term;
 
 use super::times::REQUEST_TIMEOUT;
 
-/// The maximum response size. The largest expected response, `/status`, has about 2 KiB.
-const MAX_RESPONSE_BYTES: u64 = 64 * 1024;
+/// The maximum response size. The largest expected response, `/metrics`, has some tens of KiB.
+const MAX_RESPONSE_BYTES: u64 = 256 * 1024;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LeaderzResponse {

@@ -1,4 +1,4 @@
-//! The end of the demo: a timeline of the leaders, and a table of what was promised and seen.
+//! The end of the demo: a timeline of the leaders, and a table of what was allowed and seen.
 
 use std::io;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use super::printer::{Printer, Row, WIDTH};
 /// The width of a timeline bar: the line width minus the name column.
 const BAR_WIDTH: usize = WIDTH - 10;
 const EVENT_COLUMN_WIDTH: usize = 38;
-const PROMISE_COLUMN_WIDTH: usize = 24;
+const ALLOWED_COLUMN_WIDTH: usize = 24;
 
 /// Prints a timeline of the leaders. A cell is full if its candidate was seen leading in any part of it, a
 /// dot if only its process was running, and empty otherwise.
@@ -53,16 +53,17 @@ fn bar_width() -> f64 {
     f64::from(u32::try_from(BAR_WIDTH).unwrap_or_default())
 }
 
-/// Prints the table of promised and observed results, with a check mark on each row.
+/// Prints the table of allowed and observed results, with a check mark on each row.
 pub(super) fn print_results_table(printer: &mut Printer, rows: &[Row]) -> io::Result<()> {
-    let head = format!("     {:<EVENT_COLUMN_WIDTH$} {:<PROMISE_COLUMN_WIDTH$} seen", "", "promised");
+    let head = format!("     {:<EVENT_COLUMN_WIDTH$} {:<ALLOWED_COLUMN_WIDTH$} seen", "", "the demo allows");
     printer.line(&format!("\n{}", printer.paint.on(&head, TextStyle::Faint)))?;
-    for (n, Row { what, promised, seen }) in rows.iter().enumerate() {
+    for (n, Row { what, allowed, seen }) in rows.iter().enumerate() {
         let tick = printer.paint.on("✔", TextStyle::Good);
         printer.line(&format!(
-            "  {tick} {} {what:<EVENT_COLUMN_WIDTH$} {promised:<PROMISE_COLUMN_WIDTH$} {seen}",
+            "  {tick} {} {what:<EVENT_COLUMN_WIDTH$} {allowed:<ALLOWED_COLUMN_WIDTH$} {seen}",
             n + 1
         ))?;
     }
-    Ok(())
+    printer.line("\n  The demo allows extra time for a busy machine. For the times that Quorate")?;
+    printer.line("  guarantees, see docs/reference/guarantees.md.")
 }

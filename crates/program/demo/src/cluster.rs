@@ -200,6 +200,11 @@ impl Cluster {
         Ok(PolledCandidate { _pollers: (self.start_pollers)(n, process.address)?, process })
     }
 
+    /// The HTTP address of a candidate, if it runs.
+    pub(super) fn address_of(&self, candidate: usize) -> Option<SocketAddr> {
+        self.candidates[candidate].as_ref().map(|candidate| candidate.process.address)
+    }
+
     /// Whether a candidate runs, and a quorum of voters has responded to it.
     pub(super) fn is_ready(&self, candidate: usize) -> bool {
         self.candidates[candidate].as_ref().is_some_and(|candidate| candidate.process.is_ready())

@@ -7,6 +7,7 @@ mod ask;
 mod candidate;
 mod closing;
 mod cluster;
+mod endpoints;
 mod interrupt;
 mod leadership_log;
 mod live;

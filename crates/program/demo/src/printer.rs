@@ -114,14 +114,14 @@ pub(super) fn is_dumb_terminal() -> bool {
 #[derive(Clone, Debug)]
 pub(super) struct Row {
     pub(super) what: &'static str,
-    pub(super) promised: String,
+    pub(super) allowed: String,
     pub(super) seen: String,
 }
 
 impl Row {
     /// A row for an event that had to happen within `limit`, and took `seen`.
     pub(super) fn within(what: &'static str, limit: Duration, seen: Duration) -> Self {
-        Self { what, promised: format!("within {}", format_duration(limit)), seen: format_duration(seen) }
+        Self { what, allowed: format!("within {}", format_duration(limit)), seen: format_duration(seen) }
     }
 }
 

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use super::cluster::{CANDIDATE_NAMES, DemoError, ProcessAction, VOTERS};
+use super::endpoints;
 use super::leadership_log::ObservedTerm;
 use super::printer::Row;
 use super::scripted::ScriptedDemo;
@@ -45,9 +46,8 @@ pub(super) fn play(demo: &mut ScriptedDemo, rows: &mut Vec<Row>) -> Result<(), D
 fn elect(demo: &mut ScriptedDemo) -> Result<StepResult, DemoError> {
     let times = demo.times;
     let explanation = format!(
-        "The voters are new. A candidate cannot tell that from voters that lost their data while somebody led. So all candidates \
-         wait for O = {}: by then any such leader has stopped. Then a majority of the voters grants the lease to one of them. \
-         This wait happens once for all elections on these voters.",
+        "A majority of the voters grants the lease to one candidate. New voters look like voters that have lost a leader's \
+         lease, so the very first election waits {}, until such a lease would have expired.",
         format_precise_duration(times.takeover_wait)
     );
     demo.printer.step(1, "An election", &explanation)?;
@@ -71,6 +71,7 @@ fn elect(demo: &mut ScriptedDemo) -> Result<StepResult, DemoError> {
         format_duration(took),
         leadership.term
     ))?;
+    endpoints::show(demo, Some(leadership.candidate))?;
     let limit = times.election_limit + ready.saturating_sub(begun);
     Ok((leadership, Row::within("election over new voters", limit, took)))
 }
@@ -96,14 +97,15 @@ fn hand_over(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, D
         leader_name(old)
     ))?;
     restart_candidate(demo, old)?;
+    endpoints::show(demo, Some(new.candidate))?;
     Ok((new, Row::within("clean handover (SIGTERM)", times.hand_over_limit, took)))
 }
 
 fn crash(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, DemoError> {
     let times = demo.times;
     let explanation = format!(
-        "A killed leader cannot release its lease. The others must see its records unchanged for O = {}; the \
-         leader could rely on its last renewal for D = {} only. O is longer than D: a gap, never an overlap.",
+        "A killed leader cannot release its lease. The standbys wait until they have seen no renewal for {}. A \
+         leader relies on a renewal for only {}, so two leaders never overlap.",
         format_precise_duration(times.takeover_wait),
         format_precise_duration(times.validity)
     );
@@ -132,7 +134,7 @@ fn crash(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, DemoE
         leader_name(old)
     ))?;
     restart_candidate(demo, old)?;
-    let promised = format!(
+    let allowed = format!(
         "{} to {}",
         format_precise_duration(times.takeover_wait),
         format_duration(times.election_limit + times.renew_interval)
@@ -141,7 +143,7 @@ fn crash(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, DemoE
         new,
         Row {
             what: "crash (SIGKILL), since last renewal",
-            promised,
+            allowed,
             seen: format_precise_duration(after_renewal),
         },
     ))
@@ -203,9 +205,10 @@ fn third_voter_down(demo: &mut ScriptedDemo, leadership: ObservedTerm) -> Result
         "Nobody leads: {responses} answers in the {} after that.",
         format_duration(times.takeover_wait)
     ))?;
+    endpoints::show(demo, None)?;
     let seen = format!("{} early", format_duration(margin));
-    let promised = "stops in time".to_owned();
-    Ok((leadership, Row { what: "three of five voters down", promised, seen }))
+    let allowed = "stops in time".to_owned();
+    Ok((leadership, Row { what: "three of five voters down", allowed, seen }))
 }
 
 fn voters_back(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, DemoError> {
@@ -346,7 +349,7 @@ fn leader_change_message(leadership: ObservedTerm, leader: Option<ObservedTerm>)
 }
 
 fn same_leader_row(what: &'static str) -> Row {
-    Row { what, promised: "same leader, same term".to_owned(), seen: "same".to_owned() }
+    Row { what, allowed: "same leader, same term".to_owned(), seen: "same".to_owned() }
 }
 
 fn restart_candidate(demo: &mut ScriptedDemo, leadership: ObservedTerm) -> Result<(), DemoError> {

@@ -1,4 +1,4 @@
-//! The scripted demo: eight steps, what was promised and what was seen, and the verdict.
+//! The scripted demo: eight steps, what was allowed and what was seen, and the verdict.
 
 use std::path::Path;
 
@@ -15,6 +15,10 @@ use super::scripted::ScriptedDemo;
 use super::times::{DemoTiming, SAMPLE_INTERVAL, TTL, format_duration, now};
 use crate::Outcome;
 
+const NEXT_STEP: &str = "  Next, install the program from the checkout, and go on with README.md:
+
+    make install PROFILE=dev PREFIX=$HOME/.local";
+
 /// Runs the scripted demo, which passes only if every observation matches the protocol's guarantees.
 pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
     // No setting of the terminal is changed, so there is nothing to restore.
@@ -29,7 +33,7 @@ pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
     if exit == Outcome::Passed {
         let took = format_duration(now().saturating_sub(begun));
         output::print(&format!(
-            "\n  All of it in {took}; servers, candidates and their files are gone.\n\n"
+            "\n  All of it in {took}; servers, candidates and their files are gone.\n\n{NEXT_STEP}\n\n"
         ))?;
     }
     Ok(exit)
@@ -102,6 +106,5 @@ fn summarise(demo: &mut ScriptedDemo, rows: &[Row]) -> std::io::Result<()> {
         "{responses} answers, never two leaders at once; {leaderships} terms, each larger than the last."
     );
     let verdict = demo.printer.paint.on(&verdict, TextStyle::Bold);
-    demo.printer.line(&format!("\n  {verdict}"))?;
-    demo.printer.line("  Try next: `quorate run --help`. What this rests on: docs/reference/guarantees.md.")
+    demo.printer.line(&format!("\n  {verdict}"))
 }

@@ -76,11 +76,6 @@ impl DemoTiming {
     }
 }
 
-/// Formats a limit as `NAME = VALUE`, with no-break spaces.
-pub(super) fn format_named_limit(name: &str, limit: Duration) -> String {
-    format!("{name}{NO_BREAK_SPACE}={NO_BREAK_SPACE}{}", format_precise_duration(limit))
-}
-
 /// Formats a duration with two or three digits and a unit.
 pub(super) fn format_duration(duration: Duration) -> String {
     let ms = duration.as_secs_f64() * 1e3;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::facts::Actor;
 use super::model::{Model, ProcessState, Tone};
 use crate::cluster::{CANDIDATE_NAMES, QUORUM, VOTERS};
-use crate::times::{format_duration, format_named_limit};
+use crate::times::{format_duration, format_precise_duration};
 
 pub(super) fn headline(model: &Model, now: Duration) -> (Tone, String) {
     if let Some(violation) = model.leaderships.violation() {
@@ -52,7 +52,7 @@ fn leader_headline(model: &Model, name: &str) -> (Tone, String) {
 /// The headline if no candidate reports that it leads, but the lease of `candidate` is still valid.
 fn expiring_lease_headline(model: &Model, candidate: usize, left: Duration) -> (Tone, String) {
     let name = CANDIDATE_NAMES[candidate];
-    let takeover_wait = format_named_limit("O", model.times.takeover_wait);
+    let takeover_wait = format_precise_duration(model.times.takeover_wait);
     let text = match model.state(Actor::Candidate(candidate)) {
         ProcessState::Suspended => format!(
             "{name} is stopped, and if it went on now, it would still lead for {} more. So the others wait: \
@@ -75,7 +75,7 @@ fn is_starting(model: &Model) -> bool {
 }
 
 fn startup_headline(model: &Model) -> String {
-    let takeover_wait = format_named_limit("O", model.times.takeover_wait);
+    let takeover_wait = format_precise_duration(model.times.takeover_wait);
     format!(
         "Starting: the first leader is elected after {takeover_wait}. Candidates cannot distinguish new voters from ones that have forgotten a leader."
     )
@@ -85,7 +85,7 @@ fn startup_headline(model: &Model) -> String {
 fn leaderless_headline(model: &Model) -> String {
     let up = model.voters_up();
     let all = VOTERS.len();
-    let takeover_wait = format_named_limit("O", model.times.takeover_wait);
+    let takeover_wait = format_precise_duration(model.times.takeover_wait);
     let runs = |n: usize| matches!(model.candidates[n].state, ProcessState::Up | ProcessState::Starting);
     if up < QUORUM {
         return format!(

@@ -11,7 +11,7 @@ use super::palette::{Palette, bold};
 use super::{TITLE, padded, with_plain_spaces};
 use crate::cluster::{CANDIDATE_NAMES, QUORUM, VOTERS};
 use crate::printer::wrap_text;
-use crate::times::{format_duration, format_named_limit};
+use crate::times::{format_duration, format_precise_duration};
 
 /// The width of the column with the explained words.
 const KEYWORD_COLUMN_WIDTH: usize = 12;
@@ -42,8 +42,8 @@ pub(super) fn draw(frame: &mut Frame, area: Rect, model: &Model, palette: Palett
 /// The rows of the help page: the words used on the screen, then the keys.
 fn help_rows(model: &Model) -> [(&'static str, String); 13] {
     let times = model.times;
-    let takeover_wait = format_named_limit("O", times.takeover_wait);
-    let validity = format_named_limit("D", times.validity);
+    let takeover_wait = format_precise_duration(times.takeover_wait);
+    let validity = format_precise_duration(times.validity);
     let renew_interval = format_duration(times.renew_interval);
     let voters = VOTERS.len();
     let candidates = CANDIDATE_NAMES.len();
@@ -66,13 +66,13 @@ fn help_rows(model: &Model) -> [(&'static str, String); 13] {
         ("joining", "a voter that lost its data: it may not vote until it has rejoined.".to_owned()),
         ("jeopardy", "so little validity is left that work has to stop.".to_owned()),
         (
-            "D and O",
+            "lease",
             format!(
                 "a leader leads for {validity} after it sent a renewal; others wait until a record has not \
-                 changed for {takeover_wait}. O is longer: a gap, never an overlap."
+                 changed for {takeover_wait}. That is longer, so two leaders never overlap."
             ),
         ),
-        ("k", "SIGKILL: it cannot release the lease, another leads after O.".to_owned()),
+        ("k", "SIGKILL: it cannot release the lease, which has to expire.".to_owned()),
         ("s and r", "SIGSTOP, SIGCONT: it lives and notices nothing, as if suspended.".to_owned()),
         ("g", "SIGTERM: it releases the lease, and another leads at once.".to_owned()),
         ("e and d", "a voter restarts empty, or with its data: it has to rejoin.".to_owned()),

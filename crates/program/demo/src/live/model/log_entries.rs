@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::super::facts::{Actor, ProcessAction, ProcessCommand, WatchEvent};
 use super::{LeadershipLoss, Model, ProcessState, Tone};
 use crate::cluster::{CANDIDATE_NAMES, QUORUM, VOTERS};
-use crate::times::{format_duration, format_named_limit};
+use crate::times::{format_duration, format_precise_duration};
 
 impl Model {
     /// Logs a command that was carried out. Call it before the model is updated.
@@ -18,7 +18,7 @@ impl Model {
 
     fn log_candidate(&mut self, at: Duration, candidate: usize, action: ProcessAction) {
         let name = CANDIDATE_NAMES[candidate];
-        let takeover_wait = format_named_limit("O", self.times.takeover_wait);
+        let takeover_wait = format_precise_duration(self.times.takeover_wait);
         let valid_lease = self.candidates[candidate].until.is_some_and(|until| until > at);
         let text = match action {
             ProcessAction::Kill if valid_lease => format!(
@@ -28,7 +28,7 @@ impl Model {
             ProcessAction::Suspend if valid_lease => format!(
                 "You stopped {name} (SIGSTOP): it does not notice. It leads for {} after a renewal; the others \
                  wait for {takeover_wait}.",
-                format_named_limit("D", self.times.validity)
+                format_precise_duration(self.times.validity)
             ),
             ProcessAction::Terminate if valid_lease => format!(
                 "You asked {name} to end (SIGTERM): it stops its work, releases the lease and notifies the \
@@ -152,7 +152,7 @@ impl Model {
 
     fn log_elected(&mut self, at: Duration, name: &str, watch_event: &WatchEvent) {
         let term = watch_event.data.term.unwrap_or_default();
-        let takeover_wait = format_named_limit("O", self.times.takeover_wait);
+        let takeover_wait = format_precise_duration(self.times.takeover_wait);
         let Some(LeadershipLoss { at: lost, how }) = self.loss.take() else {
             let text = format!(
                 "{name} leads term {term}. The voters were new and might have lost the data of a leader, so \

@@ -35,7 +35,7 @@ fn screen_explains_wait_after_crash() {
     assert_eq!(
         fixture.last_log_entry(),
         format!(
-            "ben leads 2.60\u{a0}s after ann was killed, term {}: O\u{a0}=\u{a0}3.032\u{a0}s after the last renewal that it saw.",
+            "ben leads 2.60\u{a0}s after ann was killed, term {}: 3.032\u{a0}s after the last renewal that it saw.",
             TERM + 1
         )
     );
@@ -82,7 +82,7 @@ fn voter_restarted_with_data_is_shown_rejoining() {
     fixture.press('1');
     fixture.complete_action(Actor::Voter(0), ProcessAction::StartWithData);
     fixture.advance_ms(100);
-    // Its record is unchanged, because no candidate has polled it yet.
+    // The voter's record is unchanged, because no candidate has polled it yet.
     fixture.report_snapshot(0, VoterStanding::Member, "i0", Some(ANN));
     assert_snapshot!(fixture.render());
     fixture.advance_ms(100);
