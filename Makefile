@@ -449,8 +449,8 @@ bench-python: wheel ## Redis locks for Python side by side: alone, after a pause
 
 ##@ Packages and releases
 
-# An unoptimised program would outgrow the 64 MiB that the charts give its copy. So its many equal functions are folded, which needs
-# lld, Rust's linker on x86-64 only. A fixed address saves 5 MB of relocations.
+# An unoptimised program would outgrow the test cluster (scripts/cluster/images.sh). So its many equal functions are folded, which
+# needs lld, Rust's linker on x86-64 only. A fixed address saves 5 MB of relocations.
 SHRINK_DEV = $(if $(filter dev-x86_64,$(PROFILE)-$(shell uname -m)),-C link-arg=-Wl$(COMMA)--icf=all -C relocation-model=static)
 COMMA = ,
 

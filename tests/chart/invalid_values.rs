@@ -59,7 +59,7 @@ const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
     (&["auth.existingSecret=x"], &["existingSecret"]),
 ];
 
-/// The same for external voters.
+/// Invalid values with external voters, each with the words that its error must contain.
 const WITH_OWN_VOTERS: &[(&[&str], &[&str])] = &[
     (&[], &["no voters", "bundledVoters.enabled=true"]),
     (&["voters[10].name=a"], &["voters", "maxItems: got 11, want 9"]),

@@ -5,7 +5,7 @@ use quorate_testkit::forwarder::Forwarder;
 
 use super::harness::{Servers, TTL, VoterListsFixture, assert_contains_all};
 
-/// The same lists, with the links to these voters cut.
+/// Returns `lists` with the links to these voters cut.
 fn with_cut_links<const N: usize>(
     servers: &Servers,
     lists: VoterListsFixture,

@@ -9,7 +9,7 @@ use quorate_testkit::{
     TEST_TIMEOUT, Version, VoterFixture, high_water_at, observation, on_every_server, settings,
 };
 
-/// The same fixture with a new connection through such an endpoint.
+/// Reconnects the fixture through a sharded endpoint.
 fn sharded(fixture: VoterFixture) -> VoterFixture {
     let endpoint = ShardedEndpoint::to(fixture.server.port(), Hashing::LastTag);
     VoterFixture { voter: Voter::new(settings(&endpoint.url())), ..fixture }
