@@ -3,6 +3,8 @@
 FROM docker.io/library/rust:1.95.0-bookworm AS build
 WORKDIR /build
 COPY . .
+# Cargo runs one compiler per core by default. Fewer need less memory.
+ARG CARGO_BUILD_JOBS
 # Static, so that it runs in an empty root: as `make static` builds it.
 RUN cc -c -O2 -o /built-in-names.o scripts/built-in-names.c \
     && cargo rustc --release --locked --package quorate --bin quorate -- -C target-feature=+crt-static -C link-arg=/built-in-names.o \
