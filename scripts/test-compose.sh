@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the example of docs/hosts/docker.md with a real Docker and Compose. The daemon has namespaces and cgroups of its own, and ends
 # with this script. No registry is needed: images of this machine's programs stand in for Alpine and Valkey.
+# It also runs `inject` from the image, as docs/start/installation.md does.
 #
 # usage: scripts/test-compose.sh ARCHIVE          as root; the archive is that of `make image`
 set -euo pipefail
@@ -42,6 +43,31 @@ has_logged() { [[ $(docker logs "$1" 2>&1) == *"$2"* ]]; }
 
 has_exited_well() { [ "$(docker inspect --format '{{.State.ExitCode}}' "$1")" = 0 ]; }
 
+installation_block() { # words that it contains
+    awk -v RS='```' -v words="$1" 'sub(/^sh\n/, "") && index($0, words)' docs/start/installation.md
+}
+
+# Stands in for `kubectl create deployment --dry-run=client`.
+kubectl() {
+    cat <<'YAML'
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: billing}
+spec:
+  replicas: 1
+  selector:
+    matchLabels: {app: billing}
+  template:
+    metadata:
+      labels: {app: billing}
+    spec:
+      containers:
+      - name: busybox
+        image: busybox
+        command: [sleep, "3600"]
+YAML
+}
+
 mkdir "$scratch/etc"
 cp --archive /etc/{alternatives,group,ld.so.cache,nsswitch.conf,passwd} "$scratch/etc"
 touch "$scratch/etc/resolv.conf"
@@ -56,6 +82,15 @@ docker load --quiet --input "$archive"
 # The example names the image of a checkout, and the archive of a release has another name.
 loaded=$(docker images --format '{{.Repository}}:{{.Tag}}')
 docker tag "$loaded" "quorate:${loaded##*:}"
+
+eval "$(installation_block 'docker run')" </dev/null
+[ "$(type -t quorate)" = function ] || die "the installation page does not define the command quorate"
+injected=$(eval "$(installation_block '| quorate inject')")
+for expected in "image: .*$loaded" 'replicas: 3' /opt/quorate/quorate; do
+    grep --quiet "$expected" <<<"$injected" || die "the output of inject lacks '$expected': $injected"
+done
+printf 'Docker runs inject from the image\n'
+
 stand_in docker.io/library/programs:1 --program sh --program sleep --program wget
 printf 'FROM programs:1\nENV PATH=/usr/local/bin:/bin\n' | docker build --quiet --tag alpine:3 -
 stand_in docker.io/valkey/valkey:8.1 --program valkey-server

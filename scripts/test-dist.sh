@@ -112,6 +112,13 @@ mkdir "$root/opt"
 tar --extract --gunzip --file "$(echo "$dist"/quorate-*-linux-*.tar.gz)" --strip-components 1 --directory "$root/opt"
 chroot "$root" /opt/bin/quorate version
 
+# The commands of the installation page remove every file of the archive.
+mkdir "$scratch/home"
+cp --archive "$root/opt" "$scratch/home/.local"
+awk -v RS='```' 'sub(/^sh\n/, "") && /^prefix=\$HOME/' docs/start/installation.md | HOME=$scratch/home bash -eu
+remaining=$(find "$scratch/home" -not -type d)
+[ -z "$remaining" ] || die "the removal leaves $remaining"
+
 # Each command has its page of the manual, and shells complete its name, in the package and in the archive.
 commands=$("$root/opt/bin/quorate" --help | sed -n '/^Usage:/,/^Options:/ s/^  \([a-z-]\+\) .*/\1/p')
 [ "$(wc -w <<<"$commands")" -gt 10 ] || die "the help names few commands: $commands"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Loads the archive of `make image` with each program for which docs/kubernetes/install.md has a command, and starts Quorate out of it. The
+# Loads the archive of `make image` with each program for which docs/start/installation.md has a command, and starts Quorate out of it. The
 # daemons are in namespaces of their own, with a network, /etc and /run that nobody else sees, and end with this script.
 #
 # usage: scripts/test-image.sh ARCHIVE          as root, or where a user may make namespaces
