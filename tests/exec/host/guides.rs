@@ -225,47 +225,55 @@ fn guide_locks_out_stale_candidate_across_voter_restart() {
     });
 }
 
+/// Runs the steps in one shell, compares their output, and checks that `clean_up` ends the shell's jobs.
+///
+/// The last line of each step is repeated until its output matches, because a stall may outlast the sleeps.
+fn follow_in_one_shell(steps: &[DocumentedOutput], clean_up: &str) {
+    let machine = Machine::new();
+    fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
+    // The examples show the bodies of responses with 503.
+    fs::remove_file(machine.path(".curlrc")).unwrap();
+    let mut script = Vec::new();
+    for (index, step) in steps.iter().enumerate() {
+        let (before, last) = step.commands().trim_end().rsplit_once('\n').unwrap();
+        script.push(format!(
+            "{before}\nuntil [ -e ~/matched-{index} ]; do ({last}) &>~/next; mv ~/next ~/output-{index}; sleep 0.5; done"
+        ));
+    }
+    script.push(format!("{clean_up}\nwait; touch ~/finished"));
+    // Servers that are daemons end with the namespace.
+    let line = r#"TMPDIR=$HOME exec unshare --pid --fork --kill-child --mount-proc bash -c "$SCRIPT""#;
+    let _terminal = machine.start(machine.shell(line).env("SCRIPT", script.join("\n")));
+    for (index, step) in steps.iter().enumerate() {
+        let output = machine.path(&format!("output-{index}"));
+        step.assert_eventually_matches(|| fs::read_to_string(&output).unwrap_or_default());
+        fs::write(machine.path(&format!("matched-{index}")), "").unwrap();
+    }
+    eventually("all jobs have ended", || machine.path("finished").exists());
+}
+
 #[test]
 #[ignore = "takes long"]
-fn quickstart_example_hands_over() {
+fn readme_example_gates_worker_on_readiness() {
     on_isolated_host(|| {
-        let machine = Machine::new();
-        fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
-        let shown = DocumentedOutput::on("start/quickstart.md", "handover");
-        let (before, last) = shown.commands().trim_end().rsplit_once('\n').unwrap();
-        // The servers are daemons, which end with the namespace. The last line is repeated, because a stall may outlast the sleeps.
-        let script = format!("{before}\nwhile :; do {last} &>next; mv next history; sleep 0.2; done");
-        let line = r#"exec unshare --pid --fork --kill-child --mount-proc bash -c "$SCRIPT""#;
-        let _terminal = machine.start(machine.shell(line).env("SCRIPT", script));
-        eventually("the first one leads", || {
-            responds_200(9797, "/leaderz") || machine.path("history").exists()
-        });
-        shown.assert_eventually_matches(|| fs::read_to_string(machine.path("history")).unwrap_or_default());
+        let readme = quorate_testkit::manual::page("../README.md");
+        let clean_up = readme.split('`').find(|code| code.starts_with("kill ")).unwrap();
+        follow_in_one_shell(&[DocumentedOutput::on("../README.md", "ready")], clean_up);
     });
 }
 
 #[test]
 #[ignore = "takes long"]
-fn quickstart_example_elects_and_steps_down() {
+fn quickstart_example_elects_hands_over_and_steps_down() {
     on_isolated_host(|| {
-        let machine = Machine::new();
-        fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
-        // The example shows the bodies of responses with 503.
-        fs::remove_file(machine.path(".curlrc")).unwrap();
-        let elected = DocumentedOutput::on("start/quickstart.md", "elected");
-        let stepped_down = DocumentedOutput::on("start/quickstart.md", "stepped-down");
-        // `show` is repeated, because a stall may outlast the sleeps.
-        let script = format!(
-            "{}until [ -e go-on ]; do show >next; mv next elected; sleep 0.2; done\n\
-             {}while :; do show >next; mv next stepped-down; sleep 0.2; done",
-            elected.commands(),
-            stepped_down.commands()
-        );
-        let line = r#"exec unshare --pid --fork --kill-child --mount-proc bash -c "$SCRIPT""#;
-        let _terminal = machine.start(machine.shell(line).env("SCRIPT", script));
-        let read = |name| fs::read_to_string(machine.path(name)).unwrap_or_default();
-        elected.assert_eventually_matches(|| read("elected"));
-        fs::write(machine.path("go-on"), "").unwrap();
-        stepped_down.assert_eventually_matches(|| read("stepped-down"));
+        let steps = [
+            DocumentedOutput::on("start/quickstart.md", "voters"),
+            DocumentedOutput::on("start/quickstart.md", "elected"),
+            DocumentedOutput::on("start/quickstart.md", "gated"),
+            DocumentedOutput::on("start/quickstart.md", "handover"),
+            DocumentedOutput::on("start/quickstart.md", "exec"),
+            DocumentedOutput::on("start/quickstart.md", "stepped-down"),
+        ];
+        follow_in_one_shell(&steps, blocks("start/quickstart.md", "sh").last().unwrap());
     });
 }
