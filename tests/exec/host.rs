@@ -1,5 +1,6 @@
 //! A host with several services. Each test has a network of its own, so the default port and all agents there are its own.
 
+mod cron;
 mod guides;
 mod machine;
 mod samples;

@@ -1,12 +1,10 @@
 //! `--once`, as cron starts it, and as Kubernetes starts the command of an injected Job.
 
 use std::fs;
-use std::path::Path;
 use std::process::Command;
 
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Agent, Launch, Voters, count, eventually, has_lease};
-use quorate_testkit::manual::blocks;
 use quorate_testkit::process::{Process, quorate, stdout_of};
 use serde_json::{Value, json};
 
@@ -149,32 +147,6 @@ fn job_retry_waits_for_lease_of_previous_pod() {
         eventually("the retry runs", || count(&retry.log(), "command started") == 1);
         assert_eq!(retry.wait_for_exit().0, Some(7));
     }
-}
-
-#[test]
-#[ignore = "needs jq"]
-fn cron_guide_check_reports_overdue_job() {
-    let fixture = ExecFixture::new(VERY_LONG_TTL);
-    let check = blocks("hosts/cron.md", "sh").into_iter().find(|block| block.contains("| jq")).unwrap();
-    let voters: Vec<_> =
-        fixture.voters.urls().into_iter().map(|(name, url)| format!("{name}={url}")).collect();
-    let path =
-        format!("{}:{}", Path::new(PROGRAM).parent().unwrap().display(), std::env::var("PATH").unwrap());
-    let alerts = |check: &str| {
-        let mut shell = Command::new("sh");
-        shell
-            .env("PATH", &path)
-            .env("QUORATE_VOTERS", voters.join(","))
-            .env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
-        !stdout_of(shell.args(["-c", &check.replace("report", "orders")])).is_empty()
-    };
-    assert!(alerts(&check), "it never ran");
-    let options = ["--once", "--hold-at-least=1s"];
-    fixture.exec("one", &options, "exit 7").wait_for_exit();
-    assert!(alerts(&check), "it failed");
-    fixture.exec("one", &options, SHORT_JOB).wait_for_exit();
-    eventually("the check passes", || !alerts(&check));
-    assert!(alerts(&check.replace("now", "now + 26 * 3600")), "a night later");
 }
 
 #[test]

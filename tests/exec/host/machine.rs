@@ -177,7 +177,7 @@ fn replace_system_directories(home: &Path) {
     fs::create_dir(&bin).unwrap();
     let hosts: String = VOTERS.iter().flat_map(|(name, address)| [*address, " ", *name, "\n"]).collect();
     for (name, text) in [
-        ("hosts", format!("127.0.0.1 localhost host-1\n{hosts}").as_str()),
+        ("hosts", format!("127.0.0.1 localhost host-1 monitor.internal\n{hosts}").as_str()),
         ("passwd", "root:x:0:0::/root:/bin/sh\n"),
         ("group", "root:x:0:\n"),
         ("login.defs", "USERGROUPS_ENAB yes\n"),
