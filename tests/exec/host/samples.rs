@@ -113,9 +113,10 @@ fn run_candidate(machine: &Machine, line: &str, rest: &[String]) {
 /// The services of the page, and a standby of `orders` that stands for another machine.
 fn start_services(machine: &Machine) -> Vec<RunningCommand> {
     let files = blocks("hosts/systemd.md", "ini");
+    let reports = files.iter().find(|file| file.contains("reports-worker")).unwrap();
     let mut started = Vec::new();
     // The one that starts first must not take the port of the other.
-    for (name, file, port) in [("reports", &files[1], 9798), ("orders", &files[0], 9797)] {
+    for (name, file, port) in [("reports", reports, 9798), ("orders", &files[0], 9797)] {
         machine.clear_run_log();
         let mut service = machine.service(name, file);
         let check = format!("/readyz?role=leader&election={name}");
@@ -162,6 +163,26 @@ fn all_host_commands_in_manual_succeed() {
         for service in services {
             service.stop();
         }
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn systemd_guide_health_check_allows_slow_start() {
+    on_isolated_host(|| {
+        let machine = set_up();
+        let files = blocks("hosts/systemd.md", "ini");
+        let check = files.iter().find(|file| file.contains("QUORATE_HEALTH_HTTP")).unwrap();
+        let mut service =
+            machine.service("orders", &format!("{}{check}QUORATE_HEALTH_INTERVAL=1s", files[0]));
+        // With the default start period, the twelfth failure would stop the worker.
+        for failures in 1..=14 {
+            service.wait_until("a check fails", |log| log.matches("health check failed").count() >= failures);
+        }
+        serve_health();
+        service.wait_until("the worker is ready", |_| responds_200(9797, "/readyz?role=leader"));
+        assert_eq!(machine.run_log().matches("QUORATE_TERM").count(), 1);
+        service.stop();
     });
 }
 
