@@ -105,7 +105,7 @@ spec:
             - {name: secrets, mountPath: /etc/quorate-secrets, readOnly: true}
       volumes:
         - name: program
-          emptyDir: {sizeLimit: 64Mi}
+          emptyDir: {}
         - name: state
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
         - name: configuration

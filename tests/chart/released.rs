@@ -11,7 +11,11 @@ use super::work_release::{WorkRelease, option, options};
 #[test]
 fn image_0_1_0_keeps_original_pods_and_strategy() {
     let text = fs::read_to_string(repo_root().join("tests/chart/released-deployment.yaml")).unwrap();
-    let released: Value = serde_yaml::from_str(&text).unwrap();
+    let mut released: Value = serde_yaml::from_str(&text).unwrap();
+    // The program's volume has no size limit, because an unoptimised program may exceed it.
+    let program_volume = &mut released["pod"]["volumes"][1];
+    assert_eq!(program_volume["name"], "program");
+    program_volume["emptyDir"] = json!({});
     for (set, image) in
         [("image.tag=0.1.0", "quorate:0.1.0"), ("image.tag=own,work.wrapping=0.1", "quorate:own")]
     {

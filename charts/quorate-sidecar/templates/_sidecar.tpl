@@ -138,7 +138,7 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
   configMap: {name: {{ include "quorate-sidecar.fullname" . }}}
 {{- if (.Values.health).command }}
 - name: {{ include "quorate-sidecar.alias" . }}-program
-  emptyDir: {sizeLimit: 64Mi}
+  emptyDir: {}
 {{- end }}
 {{- if include "quorate-sidecar.socket" . }}
 - name: {{ include "quorate-sidecar.alias" . }}-socket

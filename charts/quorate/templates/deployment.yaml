@@ -236,7 +236,7 @@ spec:
           configMap: {name: {{ include "quorate.fullname" . }}}
         {{- if $isExec }}
         - name: program
-          emptyDir: {sizeLimit: 64Mi}
+          emptyDir: {}
         {{- end }}
         {{- if $isSupervised }}
         # What the candidate remembers when its container restarts.
