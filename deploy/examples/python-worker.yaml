@@ -1,4 +1,4 @@
-# A Python program does its work in one of two Pods. It asks the sidecar before each act, so its image needs no package of
+# A Python program does its work in one of two Pods. It asks the sidecar before each action, so its image needs no package of
 # Quorate's.
 apiVersion: v1
 kind: ConfigMap

@@ -89,6 +89,6 @@ fn agent_mode_rejects_candidate_values() {
         [("elections", "{a,b}"), ("health.http", "http://a"), ("readiness", "leader"), ("watchdog", "kill")]
     {
         let reported = consumer.render_error("helm-4", &[AGENT, &format!("--set=quorate.{key}={value}")]);
-        assert!(reported.contains(&format!("quorate.{key} does not go with mode=agent")), "{reported}");
+        assert!(reported.contains(&format!("quorate.{key} cannot be used with mode=agent")), "{reported}");
     }
 }

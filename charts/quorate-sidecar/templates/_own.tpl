@@ -83,7 +83,7 @@ keep the installed ones in {{ (first .).Chart.Name }}.formerVoters
     "readiness" (eq (toString .Values.readiness) "leader") "watchdog" (has (include "quorate-sidecar.watchdog" .) (list "exit" "kill")) -}}
 {{- range $key, $isSet := $ofCandidates -}}
 {{- if $isSet -}}
-{{- fail (printf "quorate: %s.%s does not go with mode=agent, in which the application asks for its leases and keeps them while it is healthy: remove it" $.Chart.Name $key) -}}
+{{- fail (printf "quorate: %s.%s cannot be used with mode=agent, in which the application asks for its leases and keeps them while it is healthy: remove it" $.Chart.Name $key) -}}
 {{- end -}}
 {{- end -}}
 {{- else if .Values.timing.drainTimeout -}}

@@ -108,7 +108,7 @@ that, because it also serves to keep the old Pods with a new image. Takes the ro
 {{/* Refuses a feature if the program is older than the version that has added it. Takes the root, the version and the feature's name. */}}
 {{- define "quorate.needs" -}}
   {{- with include "quorate.olderProgram" (initial .) -}}
-    {{- fail (printf "quorate: %s needs Quorate %s, and does not go with %s: remove one of the two" (last $) (index $ 1) .) -}}
+    {{- fail (printf "quorate: %s needs Quorate %s, and cannot be used with %s: remove one of the two" (last $) (index $ 1) .) -}}
   {{- end -}}
 {{- end -}}
 

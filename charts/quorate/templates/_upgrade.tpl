@@ -57,7 +57,7 @@ What is older than that configuration belongs to the time before the change. All
     {{- end -}}
   {{- end -}}
   {{- with $older -}}
-    {{- fail (printf "quorate: these Pods are older than the release's configuration, and may know only the former voters: %s. If those voters restart empty, such a Pod can lead next to the real leader: restart the Pods first" (join ", " .)) -}}
+    {{- fail (printf "quorate: these Pods are older than the release's configuration, and may know only the former voters: %s. If those voters restart empty, such a Pod can become a second leader: restart the Pods first" (join ", " .)) -}}
   {{- end -}}
 {{- end -}}
 

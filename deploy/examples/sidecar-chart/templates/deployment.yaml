@@ -31,7 +31,7 @@ spec:
       containers:
         - name: orders
           image: {{ .Values.image }}
-          # Asks before each act, and again before the next one.
+          # Asks the sidecar before each action whether this Pod leads.
           command:
             - sh
             - -ec
