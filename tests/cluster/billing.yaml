@@ -1,4 +1,4 @@
-# A Deployment that knows nothing of Quorate. Each pod reports its acts to the sink, with the term if it has one.
+# A Deployment that knows nothing of Quorate. Each pod reports its actions to the sink, with the term if it has one.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: billing}
@@ -17,6 +17,7 @@ spec:
             - |
               trap exit TERM
               echo $$$$ >/tmp/worker; echo $PPID >/tmp/parent
+              echo "the work has started"
               while :; do redis-cli -h $(SINK) rpush acts "${QUORATE_TERM:-0} $HOSTNAME" >/dev/null; sleep 0.1; done
           env: [{name: SINK, value: sink}]
           # Without a request the pods get no processor while those of other tests keep the nodes busy.

@@ -42,6 +42,12 @@ fn make_singleton(terminal: &Terminal, namespace: &TestNamespace) {
     terminal.compare(&DocumentedOutput::on("kubernetes/rollouts.md", "proven"), namespace);
 }
 
+fn assert_logs_show_work_of_leader(terminal: &Terminal, work_log: &WorkLog<'_>) {
+    let (_, leader) = work_log.await_term_after(0);
+    let logs = terminal.run_block("kubectl logs");
+    assert!(logs.contains(&format!("[pod/{leader}/billing] the work has started")), "{logs}");
+}
+
 #[test]
 fn install_guide_creates_singleton_with_churn_alert() {
     let namespace = TestNamespace::new("singleton");
@@ -62,6 +68,7 @@ fn install_guide_creates_singleton_with_churn_alert() {
 
     make_singleton(&terminal, &namespace);
     work_log.assert_old_pods_have_stopped_first();
+    assert_logs_show_work_of_leader(&terminal, &work_log);
     assert_eq!(strategy(), original_strategy);
     work_log.clear();
     terminal.run_block("prometheusRule.enabled=true");
