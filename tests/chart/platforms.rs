@@ -109,6 +109,24 @@ fn argo_cd_rendering_is_deterministic_and_guards_voters() {
     assert_eq!(changed("votersChanged", json!("iStoppedEverything")), None);
 }
 
+/// Argo CD starts a later hook or wave only when all pods are Ready, which never happens with leader readiness.
+#[test]
+fn argo_cd_voter_change_without_hook_has_no_step_after_deployment() {
+    let is_later = |one: &Value| {
+        let annotation = |key: &str| one["metadata"]["annotations"][key].as_str();
+        annotation("helm.sh/hook").is_some_and(|hook| hook.contains("post-install") || hook.contains("post-upgrade"))
+            || annotation("argocd.argoproj.io/sync-wave").is_some_and(|wave| !wave.starts_with('-'))
+    };
+    let mut values = block("## Argo CD")["spec"]["source"]["helm"]["valuesObject"].clone();
+    values["readiness"] = json!("leader");
+    values["bundledVoters"]["replicas"] = json!(5);
+    values["bundledVoters"]["formerReplicas"] = json!(3);
+    assert!(render_validated("helm-4", &values).iter().any(is_later));
+
+    values["voterChange"] = block("### Leader readiness blocks hooks and waves")["voterChange"].clone();
+    assert!(!render_validated("helm-4", &values).iter().any(is_later));
+}
+
 #[test]
 fn flux_release_renders_and_disables_wait() {
     let release = block("## Flux");

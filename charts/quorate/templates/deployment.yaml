@@ -17,7 +17,7 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
     app.kubernetes.io/component: candidate
-  {{- /* Argo CD would wait for all Pods to be Ready. */}}
+  {{- /* Argo CD would show the Application as Progressing until all Pods are Ready. A sync ignores this annotation. */}}
   {{- with merge (ternary (dict "argocd.argoproj.io/ignore-healthcheck" "true") dict $isGated) (default dict .Values.deploymentAnnotations) }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
