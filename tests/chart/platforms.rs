@@ -114,7 +114,8 @@ fn argo_cd_rendering_is_deterministic_and_guards_voters() {
 fn argo_cd_voter_change_without_hook_has_no_step_after_deployment() {
     let is_later = |one: &Value| {
         let annotation = |key: &str| one["metadata"]["annotations"][key].as_str();
-        annotation("helm.sh/hook").is_some_and(|hook| hook.contains("post-install") || hook.contains("post-upgrade"))
+        annotation("helm.sh/hook")
+            .is_some_and(|hook| hook.contains("post-install") || hook.contains("post-upgrade"))
             || annotation("argocd.argoproj.io/sync-wave").is_some_and(|wave| !wave.starts_with('-'))
     };
     let mut values = block("## Argo CD")["spec"]["source"]["helm"]["valuesObject"].clone();
