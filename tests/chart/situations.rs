@@ -1,5 +1,6 @@
-//! The table "Which alert fires when" of docs/reference/alert-coverage.md. For each cell, real processes with real voters go through the
-//! situation. Their scrapes are laid out on a timeline, on which promtool runs the rules for hosts and those of the charts.
+//! The table "Which alert fires when" of docs/reference/alert-coverage.md. A cell is one situation in one run
+//! mode. For each cell, real processes with real voters go through the situation. Their scrapes are laid out on a
+//! timeline, on which promtool runs the rules for hosts and those of the charts.
 
 mod service;
 mod stories;
@@ -23,7 +24,7 @@ use super::sidecar::ParentChart;
 
 /// How many cells run at a time. Most of them wait for a lease to expire.
 const PARALLEL_CELLS: usize = 10;
-/// The columns of the table.
+/// The run modes, by their names in the column "applies to".
 const RUN_MODES: [(&str, RunMode); 5] = [
     ("`run`", RunMode::Run),
     ("`exec`", RunMode::Exec),
@@ -50,16 +51,24 @@ fn cells() -> Vec<Cell> {
     let mut rows = lines
         .take_while(|line| line.starts_with('|'))
         .map(|line| line.trim_matches('|').split('|').map(str::trim).collect::<Vec<_>>());
-    assert_eq!(rows.next().unwrap()[1..], RUN_MODES.map(|(title, _)| title));
+    assert_eq!(rows.next().unwrap(), ["situation", "applies to", "alerts"]);
     let mut cells = Vec::new();
     for row in rows.skip(1) {
-        assert_eq!(row.len(), 1 + RUN_MODES.len(), "{row:?}");
-        for (text, (_, mode)) in row[1..].iter().zip(RUN_MODES).filter(|(text, _)| **text != "–") {
-            let alerts = text.split(", ").filter(|part| *part != "none").map(alert).collect();
+        assert_eq!(row.len(), 3, "{row:?}");
+        for mode in run_modes(row[1]) {
+            let alerts = row[2].split(", ").filter(|part| *part != "none").map(alert).collect();
             cells.push(Cell { situation: row[0].to_owned(), mode, alerts, may_count_rollout: false });
         }
     }
+    assert!(cells.len() >= 82, "the table has lost a situation or a run mode: {} cells", cells.len());
     cells
+}
+
+fn run_modes(text: &str) -> Vec<RunMode> {
+    if text == "all" {
+        return RUN_MODES.map(|(_, mode)| mode).to_vec();
+    }
+    text.split(", ").map(|name| RUN_MODES.iter().find(|(known, _)| *known == name).unwrap().1).collect()
 }
 
 fn alert(text: &str) -> (String, usize) {
