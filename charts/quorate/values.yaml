@@ -135,7 +135,7 @@ work:
   trialTimeout: ""
   ## @param work.unreadyTimeout How long work may stay unready before a standby takes over. Defaults to 5m
   unreadyTimeout: ""
-  ## @param work.wrapping Set `"0.1"` or `"0.2"` if you pin an older image of Quorate by a digest or your own tag (`docs/operate/upgrading.md`). `"0.1"` supports no trials, and no probes or hooks of the work
+  ## @param work.wrapping Set `"0.1"` or `"0.2"` if you pin an older image of Quorate by a digest or your own tag (`docs/reference/older-releases.md`). `"0.1"` supports no trials, and no probes or hooks of the work
   wrapping: ""
   ## @param work.statusFile Write a status file for the work to `/run/quorate/status`
   statusFile: false

@@ -146,7 +146,8 @@ Examples:
   # a worker that runs on one machine of three; start the same line on each
   quorate exec --config quorate.yaml -- ./worker --queue orders
 
-  # a nightly job that runs on one host, although it is in the crontab of each
+  # a nightly job that runs on one host, although it is in the crontab of each;
+  # put a job with >, | or && inside sh -c '...', or every host runs that part
   /usr/local/bin/quorate exec --once --election report -- /usr/local/bin/report
 
   # a consumer that exits with 0 after some messages, to be started afresh
@@ -166,7 +167,7 @@ Examples:
     --promote ./activate --demote ./deactivate -- ./server
 
   # hand over when the worker is stuck
-  quorate exec --config quorate.yaml \\
+  quorate exec --config quorate.yaml --health-start-period 2m \\
     --health-http http://localhost:8080/healthz -- ./worker
 
 --once sets these defaults, and each flag overrides its own: --conflict-exit-code 0 --on-exit exit \

@@ -122,7 +122,7 @@ fn upgrade_from_v0_1_0_pre2_and_rollback_hand_over_cleanly() {
     upgrade_and_roll_back("0.1.0-pre2", outlast_dns_cache);
 }
 
-/// A chart before 0.3.0 calls a voter Ready while the DNS has its former address. docs/operate/upgrading.md has this remedy for going back.
+/// A chart before 0.3.0 calls a voter Ready while the DNS has its former address. docs/reference/older-releases.md has this remedy for going back.
 fn outlast_dns_cache(chart: &Path) {
     let file = chart.join("templates/voters/statefulset.yaml");
     let probe = "            exec: {command: [sh, /etc/quorate-voter/may-vote.sh]}\n";

@@ -11,6 +11,7 @@ services:
       QUORATE_VOTERS: a=redis://voter-a,b=redis://voter-b,c=redis://voter-c
       # If your worker serves a health check, this hands over when the worker hangs:
       # QUORATE_HEALTH_HTTP: http://localhost:8080/healthz
+      # QUORATE_HEALTH_START_PERIOD: 2m
     # Ask Quorate, and not the worker, which does not run in a standby. The image needs wget for this.
     healthcheck:
       test: [CMD, wget, -q, -O, "-", "http://127.0.0.1:9797/readyz"]
