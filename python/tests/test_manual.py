@@ -1,12 +1,42 @@
-"""The output that docs/libraries/python.md shows."""
+"""Runs the examples of docs/libraries/python.md and python/README.md. Only the server's URL is replaced."""
 
 from __future__ import annotations
 
+import doctest
 import re
+import signal
 import socket
 from collections.abc import Callable
 
+import pytest
+import quorate
 from conftest import ROOT, Program, Servers
+
+#: What the guide's recipes leave to the reader.
+PRELUDE = """
+import quorate
+voters = quorate.Voters("redis://localhost:6379")
+
+def send_reports():
+    print("sent")
+"""
+
+
+def example(heading: str, page: str = "docs/libraries/python.md") -> str:
+    """Return the first Python block after a heading."""
+    return (ROOT / page).read_text().split(f"# {heading}\n")[1].split("```python\n")[1].split("```")[0]
+
+
+@pytest.fixture
+def fresh(new_servers: Callable[..., Servers]) -> Servers:
+    """A server that has just started, and so grants nothing for one TTL."""
+    return new_servers(1, is_new=True)
+
+
+@pytest.fixture
+def run(run_python: Callable[..., Program], fresh: Servers) -> Callable[[str], Program]:
+    """A factory of subprocesses that run an example on the fresh server."""
+    return lambda code: run_python(code.replace("redis://localhost:6379", fresh[0].url))
 
 
 def matches_sample_output(page: str, name: str, printed: str) -> bool:
@@ -17,11 +47,83 @@ def matches_sample_output(page: str, name: str, printed: str) -> bool:
     return re.fullmatch(pattern, printed.strip(), re.DOTALL) is not None
 
 
-def test_first_lock_example_output_matches_manual(run_python: Callable[..., Program], one_server: Servers) -> None:
-    code = (ROOT / "docs/libraries/python.md").read_text().split("```python\n")[2].split("```")[0]
-    # The holder is killed at the end, and other tests use the page's name on this server.
-    code = code.replace("redis://localhost:6379", one_server[0].url).replace("invoice-42", "invoice-43")
-    assert matches_sample_output("libraries/python.md", "paying", run_python(code).read_line())
-    _, refusal = run_python(code).wait_for_exit()
-    refusal = refusal.replace(f"by {socket.gethostname()}", "by host-1").replace("invoice-43", "invoice-42")
+def test_first_lock_example_output_matches_manual(run: Callable[[str], Program]) -> None:
+    code = example("Try a lock")
+    assert matches_sample_output("libraries/python.md", "paying", run(code).read_line())
+    status, refusal = run(code).wait_for_exit()
+    assert status == 0, refusal
+    refusal = refusal.replace(socket.gethostname(), "host-1", 1)
     assert matches_sample_output("libraries/python.md", "taken", refusal), refusal
+
+
+def test_election_example_releases_on_signals(run: Callable[[str], Program], fresh: Servers) -> None:
+    code = example("Elect a leader")
+    first = run(code)
+    line = first.read_line()
+    assert matches_sample_output("libraries/python.md", "leading", line)
+    second = run(code)
+    first.send_signal(signal.SIGINT)
+    assert first.wait_for_exit()[0] == 0
+    assert int(second.read_line().split()[-1]) > int(line.split()[-1])
+    second.terminate()
+    assert second.wait_for_exit()[0] == 0
+    assert not fresh[0].client.exists("quorate:{scheduler}:lease")
+
+
+def test_run_once_example_succeeds_on_skipping_hosts(run: Callable[[str], Program]) -> None:
+    code = PRELUDE + example("Run a job once")
+    hosts = [run(code), run(code)]
+    by_output = {host.read_line(): host for host in hosts}
+    skipped = f"skipped: the job runs on {socket.gethostname()}"
+    assert set(by_output) == {"sent", skipped}
+    assert by_output[skipped].wait_for_exit()[0] == 0
+    # This host starts after the job has finished, during the hold.
+    assert run(code).wait_for_exit() == (0, f"{skipped}\n")
+
+
+def test_run_once_example_fails_without_redis(run: Callable[[str], Program], fresh: Servers) -> None:
+    # A suspended server keeps its port, which another test could otherwise take.
+    fresh[0].process.send_signal(signal.SIGSTOP)
+    status, output = run(PRELUDE + example("Run a job once")).wait_for_exit()
+    assert status == 1 and "VotersMissingError" in output, output
+
+
+def test_asyncio_example_runs_on_fresh_server(run: Callable[[str], Program]) -> None:
+    work = """
+import asyncio
+
+async def charge(invoice, token):
+    print("charged")
+
+async def consume(term):
+    print("consumed")
+    await asyncio.sleep(1)
+
+asyncio.run(main())
+"""
+    program = run(PRELUDE + example("asyncio") + work)
+    assert [program.read_line(), program.read_line()] == ["charged", "consumed"]
+
+
+def test_set_example_reads_every_shard(run: Callable[[str], Program]) -> None:
+    work = """
+import os, time
+
+def read_batch(name, term):
+    os.write(1, f"{name}\\n".encode())
+    time.sleep(60)
+"""
+    program = run(PRELUDE + work + example("Many elections"))
+    assert {program.read_line() for _ in range(16)} == {f"orders-{number}" for number in range(16)}
+
+
+def test_readme_example_runs_on_fresh_server(run: Callable[[str], Program]) -> None:
+    program = run(example("Quorate for Python", "python/README.md"))
+    assert program.read_line().startswith("paying in term ")
+    assert program.read_line().startswith("leading in term ")
+
+
+def test_package_docstring_runs_on_fresh_server(fresh: Servers) -> None:
+    names = {"url": fresh[0].url, "charge": lambda what, token: print(f"charged {what}")}
+    result = doctest.testmod(quorate, extraglobs=names)
+    assert result.attempted > 0 and result.failed == 0

@@ -16,7 +16,6 @@ from typing import Any
 
 import celery
 import pytest
-import quorate
 from conftest import WAIT_TIMEOUT, Program, Servers, eventually
 
 EXAMPLES = Path(__file__).parents[1] / "examples"
@@ -339,22 +338,6 @@ def charge(number):
     eventually("all are charged", lambda: client.llen("charged") == 12)
     assert set(client.lrange("charged", 0, -1)) == {b"True False True"}
     stop(process, signal.SIGTERM)
-
-
-def test_introductory_example_runs(one_server: Servers) -> None:
-    """Run the first code block of docs/libraries/python.md."""
-    page = (Path(__file__).parents[2] / "docs/libraries/python.md").read_text()
-    code = page.split("```python\n")[1].split("```")[0].replace("redis://localhost:6379", one_server[0].url)
-    done: list[int] = []
-
-    def run_due_jobs(term: int) -> None:
-        done.append(term)
-        raise InterruptedError
-
-    names = {"charge": lambda invoice, token: done.append(token), "invoice": 42, "run_due_jobs": run_due_jobs}
-    with pytest.raises(InterruptedError):
-        exec(code, names)
-    assert len(done) == 2 and isinstance(names["voters"], quorate.Voters)
 
 
 def test_sharded_consumers_split_queues(recipe: Callable[..., Program], one_server: Servers) -> None:

@@ -5,9 +5,11 @@ docs/libraries/migrating.md in the repository.
 
 >>> import quorate
 >>> voters = quorate.Voters(url)                      # such as redis://localhost:6379
->>> with voters.lock("invoice-42", wait=5) as lease:
+>>> with voters.lock("invoice-42", wait=15) as lease:
 ...     charge("invoice 42", token=lease.term)
 charged invoice 42
+
+A Redis that was just started or flushed grants nothing for about 10 s, so `wait` is longer than that.
 """
 
 from ._decorator import current_lease

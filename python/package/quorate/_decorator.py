@@ -31,7 +31,7 @@ def current_lease() -> Lease | AsyncLease:
     Raises:
         NotHeldError: No such function is running in this thread or task.
 
-    >>> @voters.lock("invoice-{number}", wait=5)
+    >>> @voters.lock("invoice-{number}", wait=15)
     ... def pay(number):
     ...     charge(quorate.current_lease().name, token=quorate.current_lease().term)
     >>> pay(42)

@@ -270,6 +270,10 @@ class AsyncLease(_AnyLease):
 
     `async with lease:` cancels its task when the work must stop. The block of a lock then raises
     `LeaseLostError`. The block of a leadership exits without an error.
+
+    The cancellation can come too late. If the process gets very little CPU time, or its event loop
+    is blocked, the task can run up to its next `await` after the lease has ended. So check
+    `if lease:` before each action, and send `term` with each write.
     """
 
     _task: asyncio.Task[object] | None = None
@@ -295,7 +299,7 @@ class AsyncLease(_AnyLease):
 
         >>> import asyncio
         >>> async def pay():
-        ...     async with voters.lock("invoice-42", wait=5) as lease:
+        ...     async with voters.lock("invoice-42", wait=15) as lease:
         ...         await lease.to_thread(charge, "invoice 42", token=lease.term)
         >>> asyncio.run(pay())
         charged invoice 42

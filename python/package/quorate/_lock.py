@@ -79,7 +79,7 @@ class Lock(_native.LockBlock):
         whose fields are the function's parameters, as in "invoice-{invoice.id}". It can also be a
         callable that computes the name from the same arguments.
 
-        >>> @voters.lock(lambda path: path.lower(), wait=5)
+        >>> @voters.lock(lambda path: path.lower(), wait=15)
         ... def upload(path):
         ...     return quorate.current_lease().name
         >>> upload("Reports/May.pdf")
@@ -247,7 +247,10 @@ class Lock(_native.LockBlock):
         return lease
 
     async def __aenter__(self) -> AsyncLease:
-        """Acquire the lock. The current task is cancelled if the work must stop during the block."""
+        """Acquire the lock. The current task is cancelled if the work must stop during the block.
+
+        The cancellation can come too late: see `AsyncLease`.
+        """
         lease = await self._obtain_async(self._open_async_blocks)
         await lease.__aenter__()
         self._open_async_blocks.append(new_block(lease, sys._getframe().f_back))

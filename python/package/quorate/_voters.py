@@ -123,13 +123,15 @@ class Voters:
             name: A str, int, UUID or bytes. For a decorator, it can also be a template or a
                 callable.
             wait: A hard timeout for acquiring the lock, after which a `NotAcquiredError` gives the
-                cause. 0 tries once, and `None` waits indefinitely.
-            only_if_free: Give up as soon as a live holder is seen. `wait` then only applies to
-                servers that have just started, and to a holder that crashed on another host.
+                cause. 0 tries once, and `None` waits indefinitely. Servers that were just started
+                or flushed grant nothing for about one TTL, so a shorter wait fails on them.
+            only_if_free: Raise `TakenError` as soon as a live holder is seen. `wait` then only
+                applies to servers that have just started, and to a holder that crashed on another
+                host.
             hold_at_least: If a `with` block exits without an error, keep the lock until this long
                 after it was acquired. The end of the block waits for that. Use it for a job that
                 only one host should run, so that the other hosts find the lock held however short
-                the job is.
+                the job is. Combine it with `only_if_free`, and catch `TakenError` to skip the job.
             hold_in_background: Wait for `hold_at_least` when the program exits, instead of at the
                 end of the block.
             hold_at_most: A limit for work that hangs. The lease becomes false this long after it
@@ -139,7 +141,7 @@ class Voters:
             identity: The holder's name, as other processes see it. Defaults to the hostname.
             key_prefix: The prefix of the keys in Redis.
 
-        >>> with voters.lock("invoice-42", wait=5) as lease:
+        >>> with voters.lock("invoice-42", wait=15) as lease:
         ...     charge("invoice 42", token=lease.term)
         charged invoice 42
         """
@@ -168,7 +170,7 @@ class Voters:
         for all names together. The lease becomes false as soon as any name is lost. See `lock` for
         the other arguments.
 
-        >>> with voters.lock_all(["account-7", "account-3"], wait=5) as lease:
+        >>> with voters.lock_all(["account-7", "account-3"], wait=15) as lease:
         ...     charge("account 7", token=lease.terms["account-7"])
         charged account 7
         """
