@@ -6,7 +6,7 @@
 # usage: worker.sh RESOURCE…     a command that knows `claim` and `write VALUE`; QUORATE_TERM is from quorate exec
 set -eu
 
-# Claim first: from here on nobody older can change what was just read.
+# Claim first, so that no former leader can change the value after it was read.
 value=$("$@" claim)
 while :; do
     value=$((value + 1))

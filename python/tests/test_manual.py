@@ -1,16 +1,23 @@
-"""Runs the examples of docs/libraries/python.md and python/README.md. Only the server's URL is replaced."""
+"""Runs the examples of docs/libraries and python/README.md on a fresh server. Only the addresses are replaced."""
 
 from __future__ import annotations
 
 import doctest
+import json
+import os
 import re
 import signal
 import socket
-from collections.abc import Callable
+import subprocess
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from http.client import HTTPConnection
+from pathlib import Path
+from typing import Any
 
 import pytest
 import quorate
-from conftest import ROOT, Program, Servers
+from conftest import ROOT, WAIT_TIMEOUT, Program, Servers, eventually, free_port
 
 #: What the guide's recipes leave to the reader.
 PRELUDE = """
@@ -22,9 +29,9 @@ def send_reports():
 """
 
 
-def example(heading: str, page: str = "docs/libraries/python.md") -> str:
-    """Return the first Python block after a heading."""
-    return (ROOT / page).read_text().split(f"# {heading}\n")[1].split("```python\n")[1].split("```")[0]
+def example(heading: str, page: str = "docs/libraries/python.md", language: str = "python") -> str:
+    """Return the first code block in this language after a heading."""
+    return (ROOT / page).read_text().split(f"# {heading}\n")[1].split(f"```{language}\n")[1].split("```")[0]
 
 
 @pytest.fixture
@@ -37,6 +44,22 @@ def fresh(new_servers: Callable[..., Servers]) -> Servers:
 def run(run_python: Callable[..., Program], fresh: Servers) -> Callable[[str], Program]:
     """A factory of subprocesses that run an example on the fresh server."""
     return lambda code: run_python(code.replace("redis://localhost:6379", fresh[0].url))
+
+
+@pytest.fixture
+def start_command(fresh: Servers) -> Iterator[Callable[..., None]]:
+    """Start a `quorate` command of a guide in a folder, with extra variables. It is stopped after the test."""
+    started: list[subprocess.Popen[bytes]] = []
+
+    def start(command: str, folder: Path, **variables: str) -> None:
+        _, *arguments = command.replace("redis://localhost:6379", fresh[0].url).split()
+        environment = {**os.environ, "QUORATE_HTTP_LISTEN": "127.0.0.1:0", **variables}
+        started.append(subprocess.Popen([ROOT / "target/debug/quorate", *arguments], cwd=folder, env=environment))
+
+    yield start
+    for process in started:
+        process.terminate()
+        process.wait()
 
 
 def matches_sample_output(page: str, name: str, printed: str) -> bool:
@@ -127,3 +150,36 @@ def test_package_docstring_runs_on_fresh_server(fresh: Servers) -> None:
     names = {"url": fresh[0].url, "charge": lambda what, token: print(f"charged {what}")}
     result = doctest.testmod(quorate, extraglobs=names)
     assert result.attempted > 0 and result.failed == 0
+
+
+def test_http_job_example_runs_once(start_command: Callable[..., None], fresh: Servers, tmp_path: Path) -> None:
+    page, port = "docs/libraries/http.md", free_port()
+    config = example("Start the agent", page, "yaml").replace("redis://localhost:6379", fresh[0].url)
+    (tmp_path / "quorate.yaml").write_text(config)
+    start_command(example("Start the agent", page, "sh"), tmp_path, QUORATE_HTTP_LISTEN=f"127.0.0.1:{port}")
+
+    def is_listening() -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", port)) == 0
+
+    def request(method: str, path: str, body: str | None = None) -> Any:
+        with closing(HTTPConnection("127.0.0.1", port, timeout=WAIT_TIMEOUT)) as agent:
+            agent.request(method, path, body, {"Content-Type": "application/json"})
+            return json.loads(agent.getresponse().read() or "{}")
+
+    eventually("the agent listens", is_listening)
+    job = example("Do a job once", page, "json")
+    lease = request("POST", "/leases", job)
+    assert "id" in lease, lease
+    assert request("DELETE", f"/leases/{lease['id']}") == {}
+    assert request("POST", "/leases", job)["code"] == "locked"
+
+
+def test_fenced_worker_example_raises_fence_and_counts(start_command: Callable[..., None], tmp_path: Path) -> None:
+    page, counter = (ROOT / "docs/libraries/fencing.md").read_text(), tmp_path / "counter"
+    # The guide's previous step has written 7 in term 11.
+    counter.write_text("11 7\n")
+    [command] = re.findall(r"^quorate exec .*", page, re.MULTILINE)
+    start_command(command, ROOT, FILE=str(counter))
+    eventually("the worker counts", lambda: int(counter.read_text().split()[1]) > 7)
+    assert int(counter.read_text().split()[0]) > 11
