@@ -55,7 +55,7 @@ fn bar_width() -> f64 {
 
 /// Prints the table of allowed and observed results, with a check mark on each row.
 pub(super) fn print_results_table(printer: &mut Printer, rows: &[Row]) -> io::Result<()> {
-    let head = format!("     {:<EVENT_COLUMN_WIDTH$} {:<ALLOWED_COLUMN_WIDTH$} seen", "", "the demo allows");
+    let head = format!("      {:<EVENT_COLUMN_WIDTH$} {:<ALLOWED_COLUMN_WIDTH$} seen", "", "the demo allows");
     printer.line(&format!("\n{}", printer.paint.on(&head, TextStyle::Faint)))?;
     for (n, Row { what, allowed, seen }) in rows.iter().enumerate() {
         let tick = printer.paint.on("✔", TextStyle::Good);
