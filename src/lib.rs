@@ -178,8 +178,9 @@
 //!   stops unnoticed (a paused virtual machine, a restored checkpoint) may believe for a while that it still leads.
 //! - **A request that was sent cannot be called back.** It may arrive after the lease has ended. [`Leadership::term`]
 //!   protects a resource that compares terms, once it has seen the newer one: claim first, then read, then act.
-//! - **This crate cannot stop your work.** [`Election::lead`] drops a future in time, but a thread that blocks goes on,
-//!   and so does a task that was spawned. Follow [the rules](#rules-for-your-work).
+//! - **This crate cannot stop your work.** [`Election::lead`] drops a future at its next `await`, which can be late if
+//!   the process gets too little CPU time. A thread that blocks goes on, and so does a task that was spawned.
+//!   Follow [the rules](#rules-for-your-work).
 //! - **Without a majority of the voters in reach, nobody leads.** If a majority loses its data at once, the order of
 //!   terms depends on wall clocks.
 //!

@@ -49,7 +49,7 @@ impl Voters {
     /// # use std::time::Duration;
     /// # quorate_testkit::doctest::run(async |urls| {
     /// # let voters = quorate_api::Voters::new(urls)?;
-    /// let lock = voters.lock("invoice-42").wait(Duration::from_secs(5)).take().await?;
+    /// let lock = voters.lock("invoice-42").wait(Duration::from_secs(15)).take().await?;
     /// // Nobody else has the lock now. The token lets the database refuse writes that arrive too late.
     /// write_payment(lock.term()).await;
     /// lock.release().await;
