@@ -19,7 +19,7 @@ use serde_json::Value;
 /// How long a line of the log may take: at servers without data, the first leader waits for a ttl.
 const LINE_LIMIT: Duration = Duration::from_mins(1);
 /// How long any response may take before the run fails.
-const MAX_RESPONSE_BYTES: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The first election at empty servers waits for O.
 const LEADER_LIMIT: Duration = Duration::from_mins(1);
 /// How many lines of the log are kept, to explain a failure.
@@ -172,7 +172,7 @@ impl Agent {
     /// Subscribes. Returns when the first event, which is the present state, has been read; that one is not sent on.
     pub fn watch(&self, by: usize, sender: Sender<Told>) -> Result<()> {
         let mut stream = TcpStream::connect(self.address)?;
-        stream.set_read_timeout(Some(MAX_RESPONSE_BYTES))?;
+        stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
         stream.write_all(b"GET /watch HTTP/1.1\r\nhost: x\r\n\r\n")?;
         let mut lines = BufReader::new(stream.try_clone()?).lines();
         while !lines.next().context("/watch ended")??.starts_with("data:") {}
@@ -274,7 +274,7 @@ impl Client {
     pub fn connect(address: SocketAddr) -> Result<Self> {
         let stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(MAX_RESPONSE_BYTES))?;
+        stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
         Ok(Self { stream: BufReader::new(stream) })
     }
 
