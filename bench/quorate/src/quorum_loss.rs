@@ -34,8 +34,8 @@ const GROUPS: usize = 16;
 const PAUSE: Duration = Duration::from_millis(4);
 /// How long after `until` the leader is still polled.
 const AFTER_UNTIL: Duration = Duration::from_millis(200);
-/// Validity has whole milliseconds, and a response takes time to arrive.
-const TOLD_WITHIN: Duration = Duration::from_millis(2);
+/// The validity in a response is rounded down to whole milliseconds.
+const ROUNDING: Duration = Duration::from_millis(1);
 
 /// The kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -217,6 +217,8 @@ struct Seen {
     broken: Option<Instant>,
     /// From the responses up to a voter timeout after the fault; never later than the real one.
     until: Option<Instant>,
+    /// Never earlier than the real `until`. The two bounds differ by the round trip of a request.
+    latest_until: Option<Instant>,
     /// When the request of the last 200 was sent, and when the response was received.
     last: Option<(Instant, Instant)>,
     violations: Vec<String>,
@@ -229,21 +231,25 @@ impl Seen {
             self.last = Some((response.sent, response.received));
         }
         let may_still_move = self.broken.is_none_or(|broken| response.sent < broken + VOTER_TIMEOUT);
-        let reported = (!validity.is_zero()).then(|| response.sent + validity);
-        match (reported, self.until) {
-            (Some(reported), until) if may_still_move => {
-                self.until = Some(until.map_or(reported, |until| until.max(reported)));
+        if validity.is_zero() {
+            return Ok(());
+        }
+        let earliest = response.sent + validity;
+        let latest = response.received + validity + ROUNDING;
+        if may_still_move {
+            self.until = self.until.max(Some(earliest));
+            self.latest_until = Some(latest);
+        } else if let Some(bound) = self.latest_until {
+            if earliest > bound {
+                self.violations.push(format!("until moved {:?} without a quorum", earliest - bound));
             }
-            (Some(reported), Some(until)) if reported > until + TOLD_WITHIN => {
-                self.violations.push(format!("until moved {:?} without a quorum", reported - until));
-            }
-            _ => {}
+            self.latest_until = Some(bound.min(latest));
         }
         Ok(())
     }
 
     fn evaluate(self, kind: Kind, broken: Instant, successor: Option<Instant>) -> Result<Trial> {
-        let Self { broken: _, until, last, mut violations } = self;
+        let Self { until, last, mut violations, .. } = self;
         let until = until.context("no validity was told")?;
         let (sent, received) = last.context("no 200 was seen")?;
         if sent >= until {
