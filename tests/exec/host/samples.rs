@@ -31,6 +31,7 @@ const PAGES: [&str; 10] = [
 const SKIPPED_PREFIXES: [&str; 5] = ["#", "apt ", "tar ", "systemctl ", "kubectl "];
 /// Lines that set the machine up.
 const SETUP: [&str; 2] = ["(umask ", "useradd "];
+const MAINTENANCE: &str = "quorate resign --all --for 10m";
 const DAEMONS: [&str; 4] = ["exec -- sleep 600", "run", "agent", "exec --acquire-timeout 1m -- sleep 600"];
 
 /// The lines of each block of shell.
@@ -158,8 +159,12 @@ fn all_host_commands_in_manual_succeed() {
             } else {
                 stdout_of(machine.shell(line).envs(variables.clone()));
             }
+            if line == MAINTENANCE {
+                assert!(!responds_200(9798, "/leaderz"), "the line for maintenance has left a leader");
+            }
         }
-        assert!(!responds_200(9798, "/leaderz"), "the line for maintenance has left a leader");
+        assert!(commands.concat().iter().any(|line| line == MAINTENANCE));
+        eventually("a leader after the maintenance", || responds_200(9798, "/leaderz"));
         for service in services {
             service.stop();
         }
