@@ -271,6 +271,7 @@ fn quickstart_example_elects_hands_over_and_steps_down() {
             DocumentedOutput::on("start/quickstart.md", "elected"),
             DocumentedOutput::on("start/quickstart.md", "gated"),
             DocumentedOutput::on("start/quickstart.md", "handover"),
+            DocumentedOutput::on("start/quickstart.md", "standby"),
             DocumentedOutput::on("start/quickstart.md", "exec"),
             DocumentedOutput::on("start/quickstart.md", "stepped-down"),
         ];
