@@ -277,6 +277,8 @@ impl ServerAndModel {
         let request =
             VoterRequest { list: self.list.filter(|_| *scope != self.other_voters_scope), ..request };
         self.time_us = server_time_us(&self.fixture);
+        // The server reads its clock only now and then, so the sign can change during the request.
+        let had_negative_uptime = request.high_water.is_some() && has_negative_uptime(&self.fixture);
         let reply = self.fixture.voter.send_request(scope, &request, HOLDER_JSON, TEST_TIMEOUT).await;
         if may_fail && reply.response == VoterResponse::Silent {
             return reply.response;
@@ -290,7 +292,14 @@ impl ServerAndModel {
         }
         self.covered_responses.extend(kinds_of(reply.response));
         let caller = Caller { lists: scope.lists().text(), voter: self.name, election: scope.election() };
-        let modelled = self.model.apply(&self.server(), &caller, &request);
+        let mut modelled = self.model.apply(&self.server(), &caller, &request);
+        if let VoterResponse::Observed(Observation { uptime: None, .. }) = reply.response
+            && let VoterResponse::Observed(Observation { uptime: uptime @ Some(_), .. }) =
+                &mut modelled.response
+            && (had_negative_uptime || has_negative_uptime(&self.fixture))
+        {
+            *uptime = None;
+        }
         assert!(
             responses_match(reply.response, modelled.response),
             "{} {request:?}, error {:?}\nreal  {:?}\nmodel {:?}",
@@ -454,6 +463,12 @@ fn server_time_us(fixture: &VoterFixture) -> u64 {
     let time = fixture.redis(&["TIME"]);
     let (seconds, us) = time.split_once('\n').unwrap();
     seconds.parse::<u64>().unwrap() * 1_000_000 + us.parse::<u64>().unwrap()
+}
+
+/// Whether the server's clock was set to before its start. The script then shows no uptime, which rules out the recovery
+/// of a lease after a restart. The model shows zero, so the proof covers more recoveries than can happen.
+fn has_negative_uptime(fixture: &VoterFixture) -> bool {
+    fixture.redis(&["INFO", "server"]).contains("uptime_in_seconds:-")
 }
 
 fn server_life(fixture: &VoterFixture) -> ServerRunId {
