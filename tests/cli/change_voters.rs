@@ -62,7 +62,7 @@ fn leader_survives_change_from_one_voter_to_three() {
     let printed = assert_change_keeps_leader("a", "abc", None);
     assert_contains_all(
         &printed,
-        &["b and c have joined", "done: a,b,c decide", "1. make sure that no old configuration can reach a,"],
+        &["b and c have joined", "done: a,b,c decide", "1. make sure that no old configuration can reach a:"],
     );
 }
 

@@ -336,7 +336,8 @@ fn check_finds_duplicate_servers_and_replicas() {
         "a",
         "role",
         "warning",
-        "1 replica attached, and no witnesses | under Sentinel write redis+sentinel://",
+        "1 replica attached, and no witnesses (Sentinels or cluster nodes) confirm the primary \
+         | under Sentinel write redis+sentinel://",
     );
 }
 

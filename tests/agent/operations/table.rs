@@ -139,9 +139,13 @@ fn commands_work_on_set() {
     });
     assert_eq!(of_set.run_expecting(0, &["wait", "--timeout=1m"]).out, "3 elections have a leader\n");
     assert_eq!(of_set.json(&["status"])["leaders"][0]["elections"].as_array().unwrap().len(), 3);
-    for words in [&["pause", "--for=1h"][..], &["resume"], &["switchover", "--to=b"], &["history"]] {
+    for words in [&["pause", "--for=1h"][..], &["resume"], &["switchover", "--to=b"]] {
         assert!(of_set.run_expecting(64, words).err.contains("name one by --election"));
     }
+    eventually("the history has all elections of the set", || {
+        let history = of_set.run_expecting(0, &["history"]).out;
+        ["shard-0", "shard-1", "shard-2"].iter().all(|election| history.contains(election))
+    });
     let term = || operator.for_election("shard-0").json(&["status"])["term"].clone();
     let before = term();
     operator.json(&["pause", "--for=1h"]);
