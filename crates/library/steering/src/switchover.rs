@@ -133,7 +133,7 @@ impl Succession<'_> {
 }
 
 /// Checks that the candidate is able to lead. Unless it is a dry run, tells the leader to hand over, and the others to
-/// let that candidate go first. `leader`: who leads now.
+/// let that candidate go first. `leader`: who leads now. `read_leader` is awaited after the check, which can take seconds.
 ///
 /// # Errors
 ///
@@ -143,10 +143,11 @@ pub async fn begin(
     election: &str,
     ttl: Duration,
     leader: Option<Leader>,
+    read_leader: impl Future<Output = Option<Leader>>,
     request: &SwitchoverRequest,
 ) -> Result<SwitchoverPlan, SwitchoverError> {
     let roster_store = &RosterStore::for_leader(note_store, leader.as_ref()).await;
-    let (plan, requests) = prepare(roster_store, election, ttl, leader, request).await?;
+    let (plan, requests) = prepare(roster_store, election, ttl, leader, read_leader, request).await?;
     publish(roster_store, election, plan, &requests, request).await
 }
 
@@ -156,6 +157,7 @@ pub(crate) async fn prepare(
     election: &str,
     ttl: Duration,
     leader: Option<Leader>,
+    read_leader: impl Future<Output = Option<Leader>>,
     request: &SwitchoverRequest,
 ) -> Result<(SwitchoverPlan, OperatorRequests), SwitchoverError> {
     let mut requests = OperatorRequests::default();
@@ -183,6 +185,9 @@ pub(crate) async fn prepare(
     target::check_names(&candidates, &from, &request.to)?;
     let matching = target::probe_candidates(roster_store, roster, &request.to, ttl).await;
     let to = matching.choose(&from, &request.to)?;
+    // A leader hands over only if the request names its term.
+    let is_new_rival = |now: &Leader| now.term > from.term && now.identity.as_ref() != Some(&to.identity);
+    let from = read_leader.await.filter(is_new_rival).unwrap_or(from);
     Ok((SwitchoverPlan { from, to }, requests))
 }
 

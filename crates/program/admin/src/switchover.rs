@@ -106,7 +106,10 @@ pub async fn switch_over(
     let before = current_leader(&client).await.map_err(SwitchoverFailure::NoQuorum)?;
     refuse_slot_holder(&client, before.as_ref(), to).await?;
     let ttl = config.timing.core.ttl;
-    let begun = begin_switchover(&client.note_store, &client.election, ttl, before.clone(), &request).await;
+    let read_leader = async { leader(&client.poll().await) };
+    let begun =
+        begin_switchover(&client.note_store, &client.election, ttl, before.clone(), read_leader, &request)
+            .await;
     let plan = match (begun, before) {
         (Ok(plan), _) => plan,
         (Err(SwitchoverError::NoQuorum), _) => {

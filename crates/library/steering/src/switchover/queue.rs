@@ -110,11 +110,12 @@ async fn process_requests(mut requests: SwitchoverRequests) {
         let Some(roster_store) = roster_store else { continue };
         let info = election.candidate_info();
         let leader = election.leader(clock::now().at);
+        let read_leader = async { election.leader(clock::now().at) };
         let prepared = tokio::select! {
             biased;
             // Skip the switchover: the client is gone, and may assume that the request failed.
             () = response.closed() => continue,
-            prepared = prepare(&roster_store, &info.election, info.ttl, leader, &request) => prepared,
+            prepared = prepare(&roster_store, &info.election, info.ttl, leader, read_leader, &request) => prepared,
         };
         let begun = match prepared {
             Ok((plan, known)) => publish(&roster_store, &info.election, plan, &known, &request).await,

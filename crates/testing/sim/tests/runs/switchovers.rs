@@ -57,6 +57,26 @@ fn switchover_reaches_host_restarted_after_crash() {
     }
 }
 
+/// The command waits for the target's crashed namesake, and meanwhile the crashed leader's lease expires.
+#[test]
+fn switchover_survives_failover_during_check_of_target() {
+    let mut has_rival_led = false;
+    for seconds in 4..8 {
+        run(async |world| {
+            leader_and_standbys(world, 2).await;
+            Fault::Kill(0).inject(world, MS);
+            Fault::Kill(1).inject(world, MS);
+            sleep(2 * SECOND).await;
+            candidate(world, 1);
+            sleep(seconds * SECOND).await;
+            let message = switch_to(world, 1).await;
+            assert!(message.starts_with("host-1 leads term"), "{message}");
+            has_rival_led |= holders(world) == [0, 2, 1];
+        });
+    }
+    assert!(has_rival_led);
+}
+
 #[test]
 fn switchover_rejects_duplicate_identity() {
     run(async |world| {
