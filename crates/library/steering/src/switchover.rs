@@ -183,10 +183,15 @@ pub(crate) async fn prepare(
     let candidates: Vec<_> = roster.present(now).collect();
     let from = leader.ok_or(SwitchoverError::NoLeader)?;
     target::check_names(&candidates, &from, &request.to)?;
-    let matching = target::probe_candidates(roster_store, roster, &request.to, ttl).await;
+    let matching = target::probe_candidates(roster_store, roster.clone(), &request.to, ttl).await;
     let to = matching.choose(&from, &request.to)?;
-    // A leader hands over only if the request names its term.
-    let is_new_rival = |now: &Leader| now.term > from.term && now.identity.as_ref() != Some(&to.identity);
+    // A leader hands over only if the request names its term. A new leader must pass the same check as the
+    // first: a lock, for instance, would neither hand over nor withdraw the request.
+    let is_new_rival = |now: &Leader| {
+        now.term > from.term
+            && now.identity.as_ref() != Some(&to.identity)
+            && target::check_names(&candidates, now, &request.to).is_ok()
+    };
     let from = read_leader.await.filter(is_new_rival).unwrap_or(from);
     Ok((SwitchoverPlan { from, to }, requests))
 }

@@ -106,7 +106,11 @@ pub async fn switch_over(
     let before = current_leader(&client).await.map_err(SwitchoverFailure::NoQuorum)?;
     refuse_slot_holder(&client, before.as_ref(), to).await?;
     let ttl = config.timing.core.ttl;
-    let read_leader = async { leader(&client.poll().await) };
+    let read_leader = async {
+        let successor = leader(&client.poll().await).filter(|now| Some(now) != before.as_ref())?;
+        // The chosen candidate may have taken another slot in the same failover.
+        refuse_slot_holder(&client, Some(&successor), to).await.is_ok().then_some(successor)
+    };
     let begun =
         begin_switchover(&client.note_store, &client.election, ttl, before.clone(), read_leader, &request)
             .await;

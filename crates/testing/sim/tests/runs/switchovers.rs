@@ -1,7 +1,10 @@
 //! `switchover` reports what has happened.
 
 use quorate_admin::switchover::{SwitchoverOptions, switch_over};
-use quorate_sim::workloads::config;
+use quorate_host::task;
+use quorate_runtime::NoWork;
+use quorate_sim::workloads::{agent, config};
+use quorate_steering::{Preference, SwitchoverRequest};
 
 use super::*;
 
@@ -57,24 +60,81 @@ fn switchover_reaches_host_restarted_after_crash() {
     }
 }
 
-/// The command waits for the target's crashed namesake, and meanwhile the crashed leader's lease expires.
+/// Crashes the leader and host 1, restarts host 1, and returns shortly before the leader's lease expires. A switchover to
+/// host 1 then waits for its crashed namesake, and meanwhile another process takes over.
+async fn approach_failover(world: &Arc<World>) {
+    Fault::Kill(0).inject(world, MS);
+    Fault::Kill(1).inject(world, MS);
+    sleep(2 * SECOND).await;
+    candidate(world, 1);
+    sleep(6 * SECOND).await;
+    assert_eq!(holders(world), [0]);
+}
+
 #[test]
 fn switchover_survives_failover_during_check_of_target() {
-    let mut has_rival_led = false;
-    for seconds in 4..8 {
-        run(async |world| {
-            leader_and_standbys(world, 2).await;
-            Fault::Kill(0).inject(world, MS);
-            Fault::Kill(1).inject(world, MS);
-            sleep(2 * SECOND).await;
-            candidate(world, 1);
-            sleep(seconds * SECOND).await;
-            let message = switch_to(world, 1).await;
-            assert!(message.starts_with("host-1 leads term"), "{message}");
-            has_rival_led |= holders(world) == [0, 2, 1];
+    run(async |world| {
+        leader_and_standbys(world, 2).await;
+        approach_failover(world).await;
+        let message = switch_to(world, 1).await;
+        assert!(message.starts_with("host-1 leads term"), "{message}");
+        assert_eq!(holders(world), [0, 2, 1]);
+    });
+}
+
+/// `POST /switchover` uses the queue.
+#[test]
+fn queued_switchover_survives_failover_during_check_of_target() {
+    run(async |world| {
+        leader_and_standbys(world, 2).await;
+        let plan = result_of(world, 3, async |process| {
+            let (node, _, settings) = agent::node(&process);
+            let (joined, entry) =
+                node.join_with_entry(settings, Preference::default(), Arc::new(())).unwrap();
+            joined.task.control.stop_campaigning();
+            task::spawn(joined.run(NoWork, process.shutdown.clone()));
+            approach_failover(&process.world).await;
+            // A standby sees the next leader only at its next poll.
+            sleep(SECOND).await;
+            assert_eq!(holders(&process.world), [0]);
+            let request =
+                SwitchoverRequest { to: "host-1".to_owned(), by: "ann".to_owned(), is_dry_run: false };
+            entry.switchovers.switch(&entry.handle, request).await.unwrap()
         });
-    }
-    assert!(has_rival_led);
+        assert_eq!(plan.await.from.identity.unwrap(), "host-2");
+        sleep(SECOND).await;
+        assert_eq!(holders(world), [0, 2, 1]);
+    });
+}
+
+#[test]
+fn switchover_does_not_wait_for_lock_taken_during_check_of_target() {
+    run(async |world| {
+        leader_and_standbys(world, 1).await;
+        world.start(2, async |process| {
+            let _lock = connect(&process).lock(NAME).identity("host-2").take().await.unwrap();
+            sleep(NEVER).await;
+        });
+        approach_failover(world).await;
+        let message = switch_to(world, 1).await;
+        assert!(message.starts_with("host-1 did not take over in time: host-2 leads"), "{message}");
+    });
+}
+
+#[test]
+fn switchover_spares_new_leader_if_target_takes_slot_during_check() {
+    run(async |world| {
+        leader_and_standbys(world, 2).await;
+        approach_failover(world).await;
+        world.start(3, async |process| {
+            sleep(500 * MS).await;
+            let _slot = connect(&process).lock(NAME).identity("host-1").limit(2).take().await.unwrap();
+            sleep(NEVER).await;
+        });
+        let message = switch_to(world, 1).await;
+        assert!(message.starts_with("host-1 did not take over in time: host-2 leads"), "{message}");
+        assert_eq!(holders(world), [0, 2]);
+    });
 }
 
 #[test]
