@@ -116,6 +116,8 @@ fn switchover_does_not_wait_for_lock_taken_during_check_of_target() {
             sleep(NEVER).await;
         });
         approach_failover(world).await;
+        // A lock's waiter takes over later than a standby.
+        sleep(600 * MS).await;
         let message = switch_to(world, 1).await;
         assert!(message.starts_with("host-1 did not take over in time: host-2 leads"), "{message}");
     });
