@@ -86,7 +86,7 @@ none. Only released tags count, because users number their own images as they li
   {{- $tag := toString (first .).Values.image.tag -}}
   {{- $wrapping := (first .).Values.work.wrapping -}}
   {{- $older := print "<" (last .) -}}
-  {{- if and (has $tag (list "0.1.0" "0.2.0" "0.3.0" "0.4.0")) (semverCompare $older $tag) -}}
+  {{- if and (has $tag (list "0.1.0" "0.2.0" "0.3.0" "0.4.0" "0.5.0")) (semverCompare $older $tag) -}}
     image.tag={{ $tag }}
   {{- else if and $wrapping (semverCompare $older (toString $wrapping)) -}}
     work.wrapping={{ $wrapping }}

@@ -21,11 +21,12 @@ const HANDLER_OPTIONS: [&str; 6] = [
 ];
 
 /// The earlier Quorate versions, as `--wrapping` names them. Each was released with the image tag `VERSION.0`.
-const VERSIONS: [(Wrapping, &str); 4] = [
+const VERSIONS: [(Wrapping, &str); 5] = [
     (Wrapping::Version01, "0.1"),
     (Wrapping::Version02, "0.2"),
     (Wrapping::Version03, "0.3"),
     (Wrapping::Version04, "0.4"),
+    (Wrapping::Version05, "0.5"),
 ];
 
 #[derive(Clone, Debug, Args)]
@@ -39,9 +40,9 @@ pub(super) struct WrappingFlags {
     #[arg(long, value_name = "POLICY", value_parser = ["Always", "IfNotPresent", "Never"])]
     pub(super) image_pull_policy: Option<String>,
     /// 0.1: write the manifests of Quorate 0.1.0, without the work's probes and hooks, and without trials; 0.2: write
-    /// only what Quorate 0.2.0 can run; 0.3, 0.4: write the manifests of that version [default: by the image's tag, or else the
+    /// only what Quorate 0.2.0 can run; 0.3 and later: write the manifests of that version [default: by the image's tag, or else the
     /// manifests of this version]
-    #[arg(long, value_name = "VERSION", value_parser = ["0.1", "0.2", "0.3", "0.4"])]
+    #[arg(long, value_name = "VERSION", value_parser = VERSIONS.map(|(_, version)| version))]
     wrapping: Option<String>,
     /// Let the pods of a new revision be Ready without a trial of its work
     #[arg(long)]
@@ -130,7 +131,7 @@ impl WrappingFlags {
     fn wrapping_version_requirement(&self) -> Option<(String, &'static str)> {
         let since = match self.version_from_flag() {
             Wrapping::Version02 => SINCE_0_2,
-            Wrapping::Version03 | Wrapping::Version04 => SINCE_0_3,
+            Wrapping::Version03 | Wrapping::Version04 | Wrapping::Version05 => SINCE_0_3,
             Wrapping::Version01 | Wrapping::Current => return None,
         };
         Some((format!("--wrapping {}", self.wrapping.as_deref()?), since))

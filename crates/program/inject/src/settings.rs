@@ -85,6 +85,8 @@ pub enum Wrapping {
     Version03,
     /// The manifests of version 0.4.0, in which only pods with trials know their revision.
     Version04,
+    /// The manifests of version 0.5.0, which equal those of this version.
+    Version05,
     /// The manifests of this version.
     Current,
 }
