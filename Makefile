@@ -33,8 +33,9 @@ DESTDIR ?=
 TESTS ?=
 # Not empty: a target also runs what only the full run has, such as older releases, other Pythons and all tests on a cluster.
 FULL ?=
-LAST_RELEASE = 0.4.0
-OLDER_RELEASES = 0.1.0-pre1 0.1.0-pre2 0.1.0 0.2.0 0.3.0
+RELEASES = $(shell scripts/released.sh --list)
+LAST_RELEASE = $(firstword $(RELEASES))
+OLDER_RELEASES = $(filter-out $(LAST_RELEASE),$(RELEASES))
 # A test that runs one has its version in its name, such as v0_3_0.
 OLDER_IN_NAMES = $(addprefix v,$(subst -,_,$(subst .,_,$(OLDER_RELEASES))))
 SKIP_OLDER = $(if $(FULL),,$(foreach name,$(OLDER_IN_NAMES),$(if $(findstring $(name),$(TESTS)),,--skip $(name))))
@@ -277,7 +278,7 @@ test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, rea
 	@scripts/tools.sh rust redis apiserver
 	@$(MAKE) --no-print-directory released
 	$(BUILD)
-	$(BOUNDED) scripts/go.sh test '$(TESTS)' '$(if $(FULL),,v0_1_0|./v0_1_0|./v0_2_0|./v0_3_0)'
+	$(BOUNDED) scripts/go.sh test '$(TESTS)' '$(if $(FULL),,v0_1_0$(subst $() ,,$(addprefix |./,$(OLDER_IN_NAMES))))'
 
 .PHONY: test-gates
 test-gates: ## the injector, a controller of kube-rs, and what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
@@ -370,7 +371,7 @@ cluster-up: PROFILE = dev
 cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-cluster` (CLUSTER=name)
 	@scripts/tools.sh root rust static notices servers cluster registry
 	@$(MAKE) --no-print-directory static PROFILE='$(PROFILE)'
-	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(FULL),0.1.0-pre2 0.2.0 0.3.0)
+	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(FULL),$(filter-out 0.1.0-pre1 0.1.0,$(OLDER_RELEASES)))
 	@$(CLUSTER_SH) up
 
 .PHONY: test-cluster

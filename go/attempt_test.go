@@ -21,8 +21,6 @@ import (
 // releases by the version in their names, such as v0_1_0.
 const oldestRelease = "0.1.0"
 
-const lastRelease = "0.4.0"
-
 type acquireFunc func(*quorate.Client, context.Context, string, ...quorate.Option) (*quorate.Lease, error)
 
 var acquireFuncs = []acquireFunc{(*quorate.Client).Lock, (*quorate.Client).TryLock, (*quorate.Client).Campaign}
@@ -85,7 +83,7 @@ func withEachAgent(t *testing.T, test func(t *testing.T, ctx context.Context, r 
 		ctx, name := setUp(t)
 		test(t, ctx, newRelayFixture(t, ctx, voters, name), name)
 	})
-	for _, version := range []string{lastRelease, "0.3.0", "0.2.0", oldestRelease} {
+	for _, version := range testbed.ReleasesSince(t, oldestRelease) {
 		t.Run("v"+strings.ReplaceAll(version, ".", "_"), func(t *testing.T) {
 			ctx, name := setUp(t)
 			test(t, ctx, newRelayFixture(t, ctx, voters.WithRelease(t, version), name), name)

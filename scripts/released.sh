@@ -2,6 +2,7 @@
 # Prints the path of a released program for tests of upgrades, and builds it first if necessary. It has no Kubernetes support.
 #
 # usage: scripts/released.sh [--commit] VERSION    a version from the table in docs/operate/upgrading.md, or a commit
+#        scripts/released.sh --list                the versions in that table, the last release first
 #   --commit   only print its commit
 # Exits with 3 if the commit is missing: in an unpacked archive, or in a clone without history or network.
 set -euo pipefail
@@ -9,8 +10,16 @@ cd "$(dirname "$0")/.."
 
 commit_of() { git rev-parse --verify --quiet "$1^{commit}" 2>/dev/null; }
 
+# A line for each release, with its version and its commit.
+releases() { sed -nE 's/^\| \[([0-9][^]]*)\][^|]*\|[^|]*\| ([0-9a-f]+) \|.*/\1 \2/p' docs/operate/upgrading.md; }
+
+if [ "$1" = --list ]; then
+    releases | cut -d ' ' -f 1
+    exit
+fi
+
 version=${!#}
-revision=$(awk -F ' [|] ' -v row="| [$version](" 'index($0, row) == 1 { print $3; exit }' docs/operate/upgrading.md)
+revision=$(releases | awk -v version="$version" '$1 == version { print $2 }')
 revision=${revision:-$version}
 commit=$(commit_of "$revision") || {
     git fetch --quiet --unshallow 2>/dev/null

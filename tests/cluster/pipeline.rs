@@ -5,7 +5,7 @@ use quorate_testkit::process::outcome;
 
 use super::documented::Terminal;
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, eventually, is_ready};
-use super::rollouts::{LAST_RELEASE, released_chart};
+use super::rollouts::released_chart;
 
 /// The label `version` decides what the work does.
 const WORKER: &str = r#"
@@ -78,7 +78,8 @@ impl Pipeline<'_> {
 
 #[test]
 fn pipeline_check_rejects_bad_releases_and_recovery_restores_revision() {
-    let Some(released) = released_chart(LAST_RELEASE) else { return };
+    let version = quorate_testkit::last_release();
+    let Some(released) = released_chart(version) else { return };
     let namespace = TestNamespace::new("pipeline");
     let pipeline = Pipeline {
         namespace: &namespace,
@@ -87,11 +88,11 @@ fn pipeline_check_rejects_bad_releases_and_recovery_restores_revision() {
     let terminal = &pipeline.terminal;
     let helm = "helm upgrade --install leader --set replicas=0,bundledVoters.enabled=true --wait";
     terminal.run(&format!(
-        "{helm} {}/charts/quorate --set-string image.tag=released-{LAST_RELEASE}",
+        "{helm} {}/charts/quorate --set-string image.tag=released-{version}",
         released.path().display()
     ));
     pipeline.release(
-        &format!("$(scripts/released.sh {LAST_RELEASE}) inject --image quorate:released-{LAST_RELEASE}"),
+        &format!("$(scripts/released.sh {version}) inject --image quorate:released-{version}"),
         "first",
     );
     pipeline.assert_passes("first");

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use quorate_testkit::alone::ExclusiveNodes;
 use quorate_testkit::candidate::{boot_time, since};
+use quorate_testkit::last_release;
 use tempfile::TempDir;
 
 use super::kubernetes::{
@@ -14,8 +15,6 @@ use super::kubernetes::{
 };
 use super::release::{HELMS, Release};
 use super::watch::LeaderWatch;
-
-pub const LAST_RELEASE: &str = "0.4.0";
 
 fn installed(namespace: &TestNamespace) -> Release<'_> {
     Release::install(namespace, HELMS[1], &[])
@@ -104,7 +103,12 @@ pub fn released_chart(version: &str) -> Option<TempDir> {
 
 #[test]
 fn upgrade_from_last_release_and_rollback_hand_over_cleanly() {
-    upgrade_and_roll_back(LAST_RELEASE, |_chart| ());
+    upgrade_and_roll_back(last_release(), |_chart| ());
+}
+
+#[test]
+fn upgrade_from_v0_4_0_and_rollback_hand_over_cleanly() {
+    upgrade_and_roll_back("0.4.0", |_chart| ());
 }
 
 #[test]

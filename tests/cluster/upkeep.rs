@@ -2,11 +2,12 @@
 //! chart under a leader, on the default voters and at the default ttl.
 
 use quorate_testkit::candidate::{boot_time, since};
+use quorate_testkit::last_release;
 use quorate_testkit::process::outcome;
 
 use super::documented::Terminal;
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually};
-use super::rollouts::{LAST_RELEASE, released_chart};
+use super::rollouts::released_chart;
 use super::work_log::WorkLog;
 
 /// The nodes share one machine with everything else.
@@ -48,7 +49,12 @@ fn change_password(terminal: &Terminal, work_log: &WorkLog<'_>, command: &str) {
 
 #[test]
 fn gitops_sync_survives_regenerated_passwords() {
-    sync_from(LAST_RELEASE);
+    sync_from(last_release());
+}
+
+#[test]
+fn gitops_sync_from_v0_4_0_survives_regenerated_passwords() {
+    sync_from("0.4.0");
 }
 
 #[test]
@@ -77,7 +83,12 @@ fn sync_from(version: &str) {
 
 #[test]
 fn password_rotation_restarts_no_voter() {
-    rotate_after_upgrade_from(LAST_RELEASE);
+    rotate_after_upgrade_from(last_release());
+}
+
+#[test]
+fn password_rotation_after_upgrade_from_v0_4_0_restarts_no_voter() {
+    rotate_after_upgrade_from("0.4.0");
 }
 
 #[test]
@@ -104,7 +115,7 @@ fn rotate_after_upgrade_from(version: &str) {
 
 #[test]
 fn reinstall_is_refused_until_old_voters_are_gone() {
-    let Some(released) = released_chart(LAST_RELEASE) else { return };
+    let Some(released) = released_chart(last_release()) else { return };
     let namespace = TestNamespace::new("reinstalled");
     let terminal = Terminal::new(&namespace);
     terminal.run(&format!("helm install leader {}/charts/quorate {VALUES}", released.path().display()));

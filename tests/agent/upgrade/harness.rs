@@ -6,11 +6,11 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_testkit::Version;
 use quorate_testkit::candidate::{
     Agent, Launch, Voters, boot_time, count, eventually, log_lines, logged_us, voter_timeout,
 };
 use quorate_testkit::onlookers::LeaderSampler;
+use quorate_testkit::{Version, last_release, released_program};
 use serde_json::Value;
 
 pub const TTL: Duration = Duration::from_secs(4);
@@ -29,6 +29,7 @@ pub enum Program {
     V0_1_0,
     V0_2_0,
     V0_3_0,
+    V0_4_0,
     /// The last release.
     Last,
     Current,
@@ -44,6 +45,12 @@ macro_rules! with_releases {
             #[ignore = "needs a released program"]
             fn last_release() {
                 super::$body(Program::Last);
+            }
+
+            #[test]
+            #[ignore = "needs a released program"]
+            fn v0_4_0() {
+                super::$body(Program::V0_4_0);
             }
 
             #[test]
@@ -70,27 +77,20 @@ macro_rules! with_releases {
 pub(super) use with_releases;
 
 /// In the order of [`Program`].
-const RELEASES: [&str; 6] = ["0.1.0-pre1", "0.1.0-pre2", "0.1.0", "0.2.0", "0.3.0", "0.4.0"];
+const OLDER_RELEASES: [&str; Program::Last as usize] =
+    ["0.1.0-pre1", "0.1.0-pre2", "0.1.0", "0.2.0", "0.3.0", "0.4.0"];
 
-/// Built once for each machine. `None` if the repository's history is missing, as in an unpacked archive.
+/// As [`released_program`], and checks that only a test of the full run asks for an older release.
 pub fn released(version: &str) -> Option<PathBuf> {
-    let [older @ .., last] = RELEASES;
     let test = std::thread::current();
     let in_name = |version: &str| format!("v{}", version.replace(['.', '-'], "_"));
     assert!(
-        version == last || older.iter().any(|older| test.name().unwrap().contains(&in_name(older))),
+        version == last_release()
+            || OLDER_RELEASES.iter().any(|older| test.name().unwrap().contains(&in_name(older))),
         "put {} into the name of this test: the Makefile knows the tests of older releases by that",
         in_name(version)
     );
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/released.sh");
-    let built = Command::new(script).arg(version).output().unwrap();
-    let printed = String::from_utf8_lossy(&built.stderr);
-    if built.status.code() == Some(3) {
-        quorate_testkit::not_tested(&format!("upgrades: {printed}"));
-        return None;
-    }
-    assert!(built.status.success(), "{printed}");
-    Some(PathBuf::from(String::from_utf8(built.stdout).unwrap().trim_end()))
+    released_program(version)
 }
 
 impl Program {
@@ -103,12 +103,14 @@ impl Program {
     }
 
     pub fn built(self) -> Option<&'static Path> {
-        static BUILT: [OnceLock<Option<PathBuf>>; RELEASES.len()] =
-            [const { OnceLock::new() }; RELEASES.len()];
-        if self == Self::Current {
-            return Some(Path::new(env!("CARGO_BIN_EXE_quorate")));
-        }
-        BUILT[self as usize].get_or_init(|| released(RELEASES[self as usize])).as_deref()
+        static BUILT: [OnceLock<Option<PathBuf>>; Program::Current as usize] =
+            [const { OnceLock::new() }; Program::Current as usize];
+        let version = match self {
+            Self::Current => return Some(Path::new(env!("CARGO_BIN_EXE_quorate"))),
+            Self::Last => last_release(),
+            older => OLDER_RELEASES[older as usize],
+        };
+        BUILT[self as usize].get_or_init(|| released(version)).as_deref()
     }
 
     /// This release and the present program, in both orders.

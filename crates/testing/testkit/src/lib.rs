@@ -24,6 +24,7 @@ pub mod mock;
 pub mod onlookers;
 pub mod process;
 pub mod registry;
+mod releases;
 mod sentinels;
 pub mod sharded;
 mod threads;
@@ -43,6 +44,7 @@ use quorate_proto::{
 use quorate_redis::{Endpoint, Reply, Scope, Voter, VoterSettings};
 
 pub use self::cluster::Cluster;
+pub use self::releases::{last_release, released_program};
 pub use self::sentinels::Sentinels;
 
 /// A timeout that is longer than any loopback operation takes on a busy machine.
