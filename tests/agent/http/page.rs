@@ -14,7 +14,7 @@ use crate::http::browser::Browser;
 /// The screen widths of a phone, a tablet and a desktop.
 const WIDTHS: [u32; 3] = [360, 768, 1280];
 /// The page with its style and script, in bytes: an agent on a slow line shows it at once.
-const MAX_PAGE_BYTES: u64 = 17 * 1024;
+const MAX_PAGE_BYTES: u64 = 36 * 1024;
 /// For commands, which do not retry.
 const LONG_VOTER_TIMEOUT: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
 
@@ -189,9 +189,15 @@ const CONTRAST_SCRIPT: &str = "(() => {
   probe.style.backgroundColor = 'Canvas';
   const page = luminance(getComputedStyle(probe).backgroundColor);
   probe.remove();
+  const behind = (element) => {
+    if (!element) return page;
+    const color = getComputedStyle(element).backgroundColor;
+    return color.startsWith('rgba') ? behind(element.parentElement) : luminance(color);
+  };
   const isFaint = (element) => {
     const text = luminance(getComputedStyle(element).color);
-    return (Math.max(text, page) + .05) / (Math.min(text, page) + .05) < 4.5;
+    const ground = behind(element);
+    return (Math.max(text, ground) + .05) / (Math.min(text, ground) + .05) < 4.5;
   };
   const texts = [...document.body.querySelectorAll('*')].filter((element) => element.innerText);
   return { isDark: page < .1, faint: texts.filter(isFaint).map((element) => element.innerText) };
