@@ -364,12 +364,14 @@ CLUSTER ?= quorate
 TEST_CLUSTER = $(NEXTEST) $(TIER) --run-ignored all --test-threads $(CLUSTER_THREADS) --test cluster -- $(SELECTED)
 # These run no Quorate.
 TESTBED_TESTS = lifecycle:: compared::kubernetes_alone
+# No test of a landing needs the Prometheus operator.
+MONITORING = $(if $(FULL)$(TESTS),monitoring)
 CLUSTER_SH = CLUSTER='$(CLUSTER)' scripts/cluster.sh
 
 .PHONY: cluster-up
 cluster-up: PROFILE = dev
 cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-cluster` (CLUSTER=name)
-	@scripts/tools.sh root rust static notices servers cluster registry
+	@scripts/tools.sh root rust static notices servers cluster registry $(MONITORING)
 	@$(MAKE) --no-print-directory static PROFILE='$(PROFILE)'
 	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(FULL),$(filter-out 0.1.0-pre1 0.1.0,$(OLDER_RELEASES)))
 	@$(CLUSTER_SH) up
@@ -384,7 +386,7 @@ test-cluster: ## the chart and real pods on that cluster, or on one of yours (KU
 test-testbed: ## what those tests rely on: the scripts of that cluster, and how Kubernetes behaves without Quorate
 test-cluster test-testbed:
 ifeq ($(origin KUBECONFIG),command line)
-	@scripts/tools.sh rust nextest chart
+	@scripts/tools.sh rust nextest chart $(MONITORING)
 	$(CARGO_TEST) --test cluster --no-run
 	env --unset=CLUSTER KUBECONFIG='$(KUBECONFIG)' $(TEST_CLUSTER)
 else

@@ -37,6 +37,7 @@
 #   systemd     systemd-analyze                                                 (what the test of a release needs)
 #   nodes       containerd, etcd, and the tools of a network                    (what the test cluster needs)
 #   cluster     those, and Kubernetes                                           (what the test cluster needs)
+#   monitoring  the Prometheus operator and a Prometheus, which are compiled    (what the cluster's tests of alerts need)
 #   apiserver   etcd, and the API server of that Kubernetes                     (what the Go operator needs)
 #   golang      a Go, if there is none                                       (what the Go modules need)
 #   maturin     maturin                                                         (what building the wheel needs)
@@ -411,6 +412,7 @@ nodes() {
     have redis-server || missing+=(redis-server)
     have redis-cli || missing+=(redis-tools)
     have wget || missing+=(wget)
+    have busybox || missing+=(busybox)
     have curl || missing+=(curl)
     have cc || missing+=(gcc libc6-dev)
     [ ${#missing[@]} -eq 0 ] || debian "${missing[@]}"
@@ -448,6 +450,24 @@ fetch_kubernetes() { # version, folder
 cluster() {
     nodes
     locked kubernetes kubernetes
+}
+
+# Debian has no operator, and its Prometheus cannot discover pods.
+monitoring() {
+    local pins
+    pins=$(declare -f compile_monitoring | cat - scripts/cluster/monitoring/go.{mod,sum} | sha256sum)
+    grep -qsxF "$pins" "$tools/monitoring/installed" || cached monitoring "$pins" compile_monitoring
+    printf '%s\n' "$pins" >"$tools/monitoring/installed"
+}
+
+compile_monitoring() { # folder
+    local go sources module=scripts/cluster/monitoring
+    go=$(scripts/cluster/go.sh)
+    printf 'tools: compiling the Prometheus operator and Prometheus, which takes some minutes\n'
+    CGO_ENABLED=0 nice "$go" build -C "$module" -trimpath -gcflags 'all=-l -dwarf=false' -ldflags '-s -w' \
+        -tags remove_all_sd,enable_kubernetes_sd -o "$1/" tool
+    sources=$("$go" list -C "$module" -m -f '{{.Dir}}' github.com/prometheus-operator/prometheus-operator)
+    cat "$sources"/example/prometheus-operator-crd/*_{prometheuses,prometheusrules,podmonitors,servicemonitors,probes}.yaml >"$1/crds.yaml"
 }
 
 apiserver() {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the images of the test cluster, target/cluster-images: ours (after `make static`), released ones to upgrade from,
-# one with the programs that the chart's voters and the tests' workers need, one in the place of the chart's default for voters, and
-# what holds a pod's namespaces.
+# one with the programs that the chart's voters and the tests' workers need, one in the place of the chart's default for voters,
+# BusyBox for the README, and what holds a pod's namespaces. After `scripts/tools.sh monitoring`, also one with those programs.
 #
 # usage: scripts/cluster/images.sh [RELEASED VERSION…]
 set -euo pipefail
@@ -31,6 +31,20 @@ ln -s "${QUORATE_TEST_VALKEY_81:-$PWD/.tools/valkey-8.1/valkey-server}" "$progra
 ln -s "$(type -P redis-cli)" "$programs/valkey-cli"
 PATH=$programs:$PATH image valkey docker.io/valkey/valkey:8.1 --program valkey-server --program valkey-cli "${tools[@]}"
 rm -r "$programs"
+
+busybox=$(type -P busybox)
+applets=("$busybox=/bin/"{sh,date,hostname,httpd,sleep,wget})
+# Some systems have a static one, which needs no libraries.
+! ldd "$busybox" &>/dev/null || applets+=(--program busybox)
+for tag in 1.36.1 latest; do
+    image "busybox-$tag" "docker.io/library/busybox:$tag" "${applets[@]}"
+done
+
+if [ -e .tools/monitoring/installed ]; then
+    image monitoring quorate.test/monitoring:1 --entry /bin/prometheus --user 65534:65534 \
+        .tools/monitoring/prometheus=/bin/prometheus .tools/monitoring/operator=/bin/operator \
+        .tools/monitoring/prometheus-config-reloader=/bin/prometheus-config-reloader
+fi
 
 scripts/image.sh "$folder/quorate.tar"
 
