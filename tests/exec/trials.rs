@@ -12,6 +12,7 @@ use crate::lifecycle::{file_probe, hook, is_ready_leader};
 use crate::work_state::switch_over;
 
 pub const SLEEP_SCRIPT: &str = "exec sleep 600";
+const NEVER_STOPS_SCRIPT: &str = "trap 'touch stopping' TERM; touch trapped; while :; do sleep 0.05; done";
 pub const SHORT_MIN_READY: &str = "--min-ready=200ms";
 
 /// A pod whose name begins with its revision. Each start of its work adds the revision to the file `runs`.
@@ -111,8 +112,7 @@ fn trials_flag_sets_number_of_attempts_from_one_to_three() {
 #[ignore = "slow"]
 fn pod_deleted_before_leading_does_not_fail_trial() {
     let fixture = ExecFixture::new(LONG_TTL);
-    let stops_slowly = "trap 'touch stopping' TERM; touch trapped; while :; do sleep 0.05; done";
-    let old = pod(&fixture, "old", &[SHORT_MIN_READY], stops_slowly)
+    let old = pod(&fixture, "old", &[SHORT_MIN_READY], NEVER_STOPS_SCRIPT)
         .environment("QUORATE_TIMING_DRAIN_TIMEOUT", "5m");
     let _old = start_ready(old);
     fixture.wait_for_file("trapped");
@@ -123,6 +123,45 @@ fn pod_deleted_before_leading_does_not_fail_trial() {
     eventually("it gets another", || {
         status(&fixture, "table").contains("waits for a trial. No pod of it runs now")
     });
+}
+
+#[test]
+#[ignore = "slow"]
+fn revision_has_not_failed_while_old_work_stops() {
+    assert_awaited_trial_is_no_failure("ready");
+}
+
+#[test]
+#[ignore = "slow"]
+fn revision_has_not_failed_while_unready_old_work_stops() {
+    assert_awaited_trial_is_no_failure("starting");
+}
+
+fn assert_awaited_trial_is_no_failure(old_work: &str) {
+    let fixture = ExecFixture::new(LONG_TTL);
+    let probe = file_probe(&fixture, if old_work == "ready" { "trapped" } else { "never" }, 1);
+    let old = pod(&fixture, "old", &[SHORT_MIN_READY, "--readiness-probe", &probe], NEVER_STOPS_SCRIPT)
+        .environment("QUORATE_TIMING_DRAIN_TIMEOUT", "5m")
+        .start();
+    fixture.wait_for_file("trapped");
+    eventually("the old work is known", || {
+        status(&fixture, "table").contains(&format!("work       {old_work}"))
+    });
+
+    let asking = pod(&fixture, "new-b", &[], SLEEP_SCRIPT).start();
+    fixture.wait_for_file("stopping");
+    let other = pod(&fixture, "new-a", &[], SLEEP_SCRIPT).start();
+    eventually("both publish the attempt", || {
+        let status = old.status();
+        status["candidates"].as_array().unwrap().iter().filter(|one| one["revision"]["attempts"] == 1).count()
+            == 2
+    });
+    assert_eq!([&asking, &other].map(|one| one.metric("quorate_revision_failed") > 0.0), [false; 2]);
+    let table = status(&fixture, "table");
+    assert!(table.contains("revision new waits for its trial"), "{table}");
+
+    asking.crash();
+    eventually("a killed trial has failed", || other.metric("quorate_revision_failed") > 0.0);
 }
 
 #[test]

@@ -44,6 +44,9 @@ pub struct RevisionStatus {
     pub standing: RevisionStanding,
     /// How often the revision has been tried.
     pub attempts: u32,
+    /// The `attempts` that count against the revision, which leaves out a trial that has yet to begin.
+    #[serde(skip)]
+    past_attempts: u32,
     /// Why the revision's last trial failed, if that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<FailureCause>,
@@ -63,12 +66,26 @@ impl RevisionStatus {
     #[cfg(test)]
     pub(crate) fn example(standing: RevisionStanding) -> Self {
         let name = "2".to_owned();
-        Self { name, standing, attempts: 0, cause: None, retry: None, others: Vec::new(), is_fallback: false }
+        Self {
+            name,
+            standing,
+            attempts: 0,
+            past_attempts: 0,
+            cause: None,
+            retry: None,
+            others: Vec::new(),
+            is_fallback: false,
+        }
     }
 
     /// Whether the revision has failed a trial, and no new trial is running.
     #[must_use]
     pub fn has_failed(&self) -> bool {
+        self.has_failed_or_awaits_trial() && self.past_attempts > 0
+    }
+
+    /// As [`Self::has_failed`], and also while the revision waits for the leader to hand over for a trial.
+    pub(crate) fn has_failed_or_awaits_trial(&self) -> bool {
         matches!(self.standing, RevisionStanding::Pending | RevisionStanding::Failed) && self.attempts > 0
     }
 
@@ -89,7 +106,16 @@ impl RevisionStatus {
     /// A sentence for operators that explains the revision's standing.
     #[must_use]
     pub fn message(&self) -> String {
-        let Self { name, standing, attempts, cause, retry, others: _, is_fallback: _ } = self;
+        let Self {
+            name,
+            standing,
+            attempts: _,
+            past_attempts: attempts,
+            cause,
+            retry,
+            others: _,
+            is_fallback: _,
+        } = self;
         let retry = retry.as_deref().unwrap_or_default();
         let advice = match cause {
             Some(FailureCause::Timeout { .. }) => "; if the work only starts slowly, raise --trial-timeout",
@@ -137,6 +163,10 @@ pub(crate) struct RevisionNote {
     /// The candidate has asked for a trial, which is counted already, and does not lead yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) awaits_trial: bool,
+    /// Another candidate of this revision has `awaits_trial`. If that field were passed on, two candidates would keep it
+    /// set for each other.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) peer_awaits_trial: bool,
     /// The candidate has several elections, so a switchover has to name one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_set: bool,
@@ -176,11 +206,23 @@ impl RevisionNote {
         let id = Digest::of(name);
         let report = self.reports.get(id);
         let election = if self.has_set { " --election NAME" } else { "" };
+        let attempts = self.ledger.get(id).attempts.saturating_add(report.map_or(0, |report| report.retries));
+        let cause = report.and_then(|report| report.cause);
+
+        // A trial is counted when it is requested, and the old work may then take long to stop. It makes up for missed trials.
+        let is_awaited = (self.awaits_trial || self.peer_awaits_trial)
+            && name == self.name
+            && standing == RevisionStanding::Pending
+            && cause.is_none();
+        let not_begun =
+            if is_awaited { report.map_or(0, |report| report.missed).saturating_add(1) } else { 0 };
+
         RevisionStatus {
             name: printable(name),
             standing,
-            attempts: self.ledger.get(id).attempts.saturating_add(report.map_or(0, |report| report.retries)),
-            cause: report.and_then(|report| report.cause),
+            attempts,
+            past_attempts: attempts.saturating_sub(not_begun),
+            cause,
             retry: (standing == RevisionStanding::Failed)
                 .then(|| format!("quorate switchover --to {}{election}", printable(pod))),
             others: Vec::new(),
@@ -201,5 +243,38 @@ impl RevisionNote {
     /// Leaves out the other revisions that have no trial report, so that the candidate's status fits the voters' size limit.
     pub(crate) fn shorten(&mut self) {
         self.ledger = self.ledger.restricted_to(self.reports.iter().map(TrialReport::id).chain([self.id()]));
+    }
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// The status of a candidate that awaits its revision's latest attempt.
+    fn awaiting(attempts: u32, report: TrialReport) -> RevisionStatus {
+        let id = Digest::of("v2");
+        let note = json!({"workload": id, "name": "v2", "standing": "pending", "awaitsTrial": true,
+            "ledger": [[id, [0, 0, attempts, attempts]]], "reports": [TrialReport { name: "v2".to_owned(), ..report }]});
+        serde_json::from_value::<RevisionNote>(note).unwrap().status("pod")
+    }
+
+    #[test]
+    fn awaited_trial_is_no_failure_even_after_missed_one() {
+        for missed in [0, 1] {
+            let status = awaiting(missed + 1, TrialReport { missed, ..TrialReport::default() });
+            assert!(!status.has_failed() && status.has_failed_or_awaits_trial());
+            assert_eq!(status.attempts, missed + 1);
+        }
+    }
+
+    #[test]
+    fn awaited_trial_hides_no_failure() {
+        let second = awaiting(2, TrialReport::default());
+        assert!(second.has_failed() && second.message().contains("after 1 try"));
+        let of_other_pod = TrialReport { cause: Some(FailureCause::Other), ..TrialReport::default() };
+        assert!(awaiting(1, of_other_pod).has_failed());
     }
 }

@@ -67,8 +67,9 @@ impl PodStarts {
         for candidate in candidates {
             let Some(PodNote { revision, started_ms }) = candidate.pod else { continue };
             let at = Duration::from_millis(started_ms);
-            let has_failed = candidate.revision_status().is_some_and(|status| status.has_failed());
-            let is_able = candidate.can_lead_now_or_after_handover() && !has_failed;
+            let may_be_broken =
+                candidate.revision_status().is_some_and(|status| status.has_failed_or_awaits_trial());
+            let is_able = candidate.can_lead_now_or_after_handover() && !may_be_broken;
             let before = self.starts.partition_point(|start| start.at <= at);
             if before == 0 && known == MAX_STARTS {
                 // This start would be forgotten at once, and so be news in every list.

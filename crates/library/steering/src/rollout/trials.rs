@@ -67,6 +67,8 @@ pub(super) struct Trials {
     ledger: Ledger,
     reports: TrialReports,
     own_trial: OwnTrial,
+    /// Another pod of this revision has asked for a trial, and does not lead yet.
+    peer_awaits_trial: bool,
     /// The term that an operator's last switchover to this candidate was to end.
     last_retry: Option<Term>,
     seen_revisions: SeenRevisions,
@@ -104,6 +106,7 @@ impl Trials {
             ledger,
             reports,
             own_trial: OwnTrial::Idle,
+            peer_awaits_trial: false,
             last_retry: None,
             seen_revisions: SeenRevisions { seen: BTreeMap::new(), last_step: now },
             // Start as pending even if the saved state says proven: other candidates may know that the revision
@@ -128,6 +131,7 @@ impl Trials {
             standing: self.standing,
             wants_trial: self.wants_trial_since.is_some(),
             awaits_trial: self.own_trial.is_awaited(),
+            peer_awaits_trial: self.peer_awaits_trial,
             has_set: self.revision.has_set,
             start_s: self.timeouts.own_start_s(),
             min_ready_s: self.revision.min_ready.as_secs(),
@@ -214,6 +218,8 @@ impl Trials {
         {
             self.own_trial = OwnTrial::Idle;
         }
+        self.peer_awaits_trial =
+            self.any_other_pod(facts, |one| one.revision.as_ref().is_some_and(|note| note.awaits_trial));
         self.update_reports(facts);
         self.timeouts.learn(facts, Peers { pod_owner: &self.pod_owner, ledger: &self.ledger });
         let record = self.record();
@@ -320,9 +326,9 @@ impl Trials {
             self.own_trial = OwnTrial::Idle;
             return;
         }
-        // Count the trial as missed only if no failure is reported. Another pod of this revision may have led
-        // instead, and failed.
-        if self.own_trial.step(facts, self.ttl) && self.report().cause.is_none() {
+        // Count the trial as missed only if it was used up, and no failure is reported. Another pod of this revision
+        // may have led instead, and failed.
+        if self.own_trial.step(facts, self.ttl) && self.record().trials > 0 && self.report().cause.is_none() {
             self.publish(facts, |report| report.missed = report.missed.saturating_add(1));
         }
         if is_retry && self.record().attempts > 0 {
@@ -431,17 +437,21 @@ impl Trials {
     /// Whether a trial is wanted or under way. Trials are counted in advance, so no pod may report failure
     /// yet.
     fn is_trial_pending(&self, facts: &RolloutInputs<'_>) -> bool {
-        // Ignore another status with this pod's name: it was left by an earlier process that was killed.
-        let is_trying = |one: &&CandidateStatus| {
-            one.identity != facts.me.identity
-                && self.peers().relation(one) == Relation::SameRevision
-                && (one.work.as_ref().is_some_and(WorkNote::is_leading)
-                    || one.revision.as_ref().is_some_and(|note| note.awaits_trial))
-        };
         let is_under_way = self.own_trial.is_awaited()
+            || self.peer_awaits_trial
             || facts.other_elections.iter().any(|election| election.has_switchover)
-            || facts.others.iter().any(is_trying);
+            || self.any_other_pod(facts, |one| one.work.as_ref().is_some_and(WorkNote::is_leading));
         self.wants_trial_since.is_some() || is_under_way && self.report().cause.is_none()
+    }
+
+    /// Whether another pod of this revision meets the `condition`.
+    fn any_other_pod(&self, facts: &RolloutInputs<'_>, condition: impl Fn(&CandidateStatus) -> bool) -> bool {
+        // Ignore another status with this pod's name: it was left by an earlier process that was killed.
+        facts.others.iter().any(|one| {
+            condition(one)
+                && one.identity != facts.me.identity
+                && self.peers().relation(one) == Relation::SameRevision
+        })
     }
 
     /// Asks for a trial if one is due, and no candidate with a lower ID wants one.
@@ -475,7 +485,8 @@ impl Trials {
         record.attempts = record.attempts.saturating_add(1);
         record.trials = record.trials.saturating_add(u32::from(is_ready));
         self.publish(facts, |report| report.cause = None);
-        if is_ready {
+        // An attempt on unready work uses up no trial. Follow the first one anyway, so that its wait is not shown as a failure.
+        if is_ready || self.record().attempts == 1 {
             self.own_trial = OwnTrial::Awaited { election: election.to_owned(), since: facts.now };
         }
         self.backoff_started_at = facts.now;
