@@ -103,6 +103,22 @@ fn restart_loop_counts_as_churn_even_after_history_loss() {
 
 #[test]
 #[ignore = "slow"]
+fn nine_replaced_containers_count_as_churn() {
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let start = |number| wait_until_leading(candidate(&format!("container{number}"), &voters, LONG_TTL));
+    let replace = |agent: Agent, number| {
+        agent.terminate();
+        start(number)
+    };
+    let agent = (1..=8).fold(start(0), replace);
+    wait_for_churn_metrics(&agent, 0, 8);
+    let agent = replace(agent, 9);
+    wait_for_churn_metrics(&agent, 9, 0);
+    wait_for_churn_column(&voters, &[&["1 (restart loop)"; 9][..], &["-"]].concat());
+}
+
+#[test]
+#[ignore = "slow"]
 fn crashes_count_as_churn_without_history_access() {
     let voters = Voters::warmed_up(3, TTL);
     let first = wait_until_leading(without_history("a", &voters).start());

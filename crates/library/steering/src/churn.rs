@@ -6,6 +6,7 @@
 pub(crate) mod pods;
 pub(crate) mod tally;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -13,9 +14,15 @@ use quorate_proto::Term;
 use quorate_runtime::Tenure;
 
 pub use self::pods::revision_in_pod_name;
+use crate::history::StoredTenure;
 
 /// How often one identity on a host may stop cleanly within [`RESTART_WINDOW`]: a deployment, a rollback and a fix.
 const MAX_RESTARTS: usize = 3;
+/// So many clean stops of one election within [`RESTART_WINDOW`] are a loop, also if each replaced container has a new
+/// identity. The shortest history has no more: it keeps ten leaderships, and the last has not ended.
+const LOOP_STOPS: usize = 9;
+/// Only [`MAX_RESTARTS`] applies to so few identities, because three deployments on three hosts may stop nine leaders.
+const USUAL_HOSTS: usize = 3;
 const RESTART_WINDOW: Duration = Duration::from_mins(15);
 /// A shorter time without a leader implies a release. Only entries of Quorate 0.4.0 and earlier do not say so themselves.
 const MIN_EXPIRY_MS: f64 = 1000.0;
@@ -40,7 +47,7 @@ pub enum Cause {
     Switchover,
     /// A pod stopped leading outside a rollout: it was evicted, deleted or restarted, or it resigned.
     Disruption,
-    /// A process on a host stopped cleanly too often.
+    /// One process on a host, or the leaders on all hosts together, stopped cleanly too often.
     RestartLoop,
     /// A process on a host stopped cleanly.
     Restart,
@@ -75,21 +82,35 @@ pub fn classify(history: &[Tenure]) -> Vec<Change> {
             changes.push((tenure, Change { term: tenure.term, at, cause }));
         }
     }
-    let mut restarts: Vec<_> =
-        changes.iter_mut().filter(|(_, change)| change.cause == Cause::Restart).collect();
-    restarts.sort_by_key(|&&mut (tenure, change)| (&tenure.identity, change.at));
-    for last in MAX_RESTARTS..restarts.len() {
-        let run = &mut restarts[last - MAX_RESTARTS..=last];
-        if let [(one, first), .., (other, last)] = run
-            && one.identity == other.identity
-            && last.at <= first.at + RESTART_WINDOW
-        {
-            for (_, change) in run {
-                change.cause = Cause::RestartLoop;
-            }
-        }
-    }
+    mark_restart_loops(&mut changes);
     changes.into_iter().map(|(_, change)| change).collect()
+}
+
+/// Marks the clean stops on hosts that are too frequent for one identity, or for the election.
+fn mark_restart_loops(changes: &mut [(&Tenure, Change)]) {
+    let mut stops: Vec<_> =
+        changes.iter().copied().filter(|(_, change)| change.cause == Cause::Restart).collect();
+    let identities = |run: &[(&Tenure, Change)]| {
+        run.iter().map(|(tenure, _)| &tenure.identity).collect::<BTreeSet<_>>().len()
+    };
+    let mut looping_terms = BTreeSet::new();
+    let mut add_if_within_window = |run: &[(&Tenure, Change)]| {
+        if matches!(run, [(_, first), .., (_, last)] if last.at <= first.at + RESTART_WINDOW) {
+            looping_terms.extend(run.iter().map(|(_, change)| change.term));
+        }
+    };
+
+    stops.sort_by_key(|&(tenure, change)| (&tenure.identity, change.at));
+    stops.windows(MAX_RESTARTS + 1).filter(|run| identities(run) == 1).for_each(&mut add_if_within_window);
+
+    // A stop without a recorded reason may be a completed job, or the balancing of a set whose pods are rolled out.
+    stops.retain(|(tenure, _)| !tenure.is_expired());
+    stops.sort_by_key(|(_, change)| change.at);
+    stops.windows(LOOP_STOPS).filter(|run| identities(run) > USUAL_HOSTS).for_each(add_if_within_window);
+
+    for (_, change) in changes.iter_mut().filter(|(_, change)| looping_terms.contains(&change.term)) {
+        change.cause = Cause::RestartLoop;
+    }
 }
 
 fn cause(tenure: &Tenure, next: Option<&Tenure>) -> Cause {

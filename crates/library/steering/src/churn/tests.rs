@@ -86,14 +86,46 @@ fn next_history_entry_decides_whether_leader_without_recorded_end_crashed() {
     assert!(before(tenure! { after_release: true, ..after(2000.0) }).is_empty());
 }
 
+/// The hosts lead in turn.
+fn host_stops(count: u64, hosts: u64, apart: u64, why: &str) -> Vec<Tenure> {
+    (0..count).map(|n| ended_tenure(&(n % hosts).to_string(), n * apart, (n + 1) * apart, why)).collect()
+}
+
+fn counted_stops(count: u64, hosts: u64, apart: u64) -> usize {
+    churn_terms(host_stops(count, hosts, apart, "shutdown")).len()
+}
+
 #[test]
 fn four_host_restarts_in_15_minutes_are_churn() {
-    let stops = |count: u64, hosts: u64, apart: u64| {
-        let stop = |n: u64| ended_tenure(&(n % hosts).to_string(), n * apart, (n + 1) * apart, "shutdown");
-        churn_terms((0..count).map(stop).collect()).len()
-    };
-    assert_eq!([stops(3, 1, 1), stops(30, 10, 1), stops(9, 1, 301)], [0; 3]);
-    assert_eq!([stops(4, 1, 300), stops(7, 2, 1), stops(9, 1, 300)], [4, 4, 9]);
+    assert_eq!([counted_stops(3, 1, 1), counted_stops(9, 1, 301)], [0; 2]);
+    assert_eq!([counted_stops(4, 1, 300), counted_stops(7, 2, 1), counted_stops(9, 1, 300)], [4, 4, 9]);
+}
+
+#[test]
+fn nine_stops_of_election_in_15_minutes_are_churn() {
+    assert_eq!([counted_stops(8, 8, 1), counted_stops(30, 30, 113)], [0; 2]);
+    assert_eq!([counted_stops(9, 9, 112), counted_stops(9, 4, 1), counted_stops(30, 10, 1)], [9, 9, 30]);
+}
+
+#[test]
+fn three_deployments_on_three_hosts_are_not_churn_even_if_each_restart_hits_leader() {
+    assert_eq!(counted_stops(9, 3, 1), 0);
+}
+
+#[test]
+fn jobs_and_unrecorded_handovers_of_many_hosts_are_not_churn() {
+    assert!(churn_terms(host_stops(30, 30, 1, "completed")).is_empty());
+    let unrecorded = (1..30_u64).map(|n| tenure! { after_release: true, ..open_tenure(&n.to_string(), n) });
+    assert!(churn_terms(unrecorded.collect()).is_empty());
+}
+
+#[test]
+fn replaced_containers_count_as_churn_with_shortest_history() {
+    let mut tracker = ChurnTracker::default();
+    for ended in host_stops(12, 12, 1, "shutdown").windows(9) {
+        tracker.count(&[ended, &[open_tenure("next", ended[8].term + 1)]].concat(), &PodStarts::default());
+    }
+    assert_eq!(churn(&tracker), 12);
 }
 
 #[test]

@@ -19,6 +19,7 @@ const HISTORY_READ_TIME: Duration = Duration::from_secs(12);
 /// How far the wall clock of a host may be wrong at the end of a run.
 const MAX_CLOCK_SKEW: Duration = Duration::from_secs(2);
 const MAX_RESTARTS: usize = 3;
+const LOOP_STOPS: usize = 9;
 const REPLACEMENT_TIME: Duration = Duration::from_mins(1);
 /// How many leaderships of each election the voters keep at least.
 const MIN_HISTORY_ENTRIES: usize = 10;
@@ -162,6 +163,7 @@ impl<'a> TenureEnd<'a> {
                 })
         };
         let stops = || all.iter().filter(|end| end.tenure.host == self.tenure.host && is_stop(end)).count();
+        let is_loop_of_election = || all.iter().filter(|end| is_stop(end)).count() >= LOOP_STOPS;
         let is_retry = history
             .pod_switchovers
             .iter()
@@ -177,7 +179,9 @@ impl<'a> TenureEnd<'a> {
                 ),
                 // A trial whose work does not get ready has failed.
                 Cause::Planned if self.tenure.revision.is_some() => self.tenure.ready_at.is_none(),
-                Cause::Restart | Cause::Planned => is_stop(self) && stops() > MAX_RESTARTS,
+                Cause::Restart | Cause::Planned => {
+                    is_stop(self) && (stops() > MAX_RESTARTS || is_loop_of_election())
+                }
             }
     }
 
