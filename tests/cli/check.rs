@@ -420,6 +420,30 @@ fn check_reports_access_errors_and_exits_69_without_quorum() {
 }
 
 #[test]
+fn check_names_the_address_at_which_nothing_listens() {
+    let mut voters = Voters::new(3);
+    voters.servers.iter_mut().for_each(quorate_local_redis::LocalServer::kill);
+    let [a, b, c] = [0, 1, 2].map(|index| format!("127.0.0.1:{}", voters.servers[index].port()));
+    let urls = [
+        format!("redis://ann:tops3cret@{a}"),
+        format!("redis+sentinel://:tops3cret@{b}/main"),
+        format!("redis://{c}"),
+    ];
+
+    let (report, _) = json(&urls, &[]);
+    for (voter, address) in [("a", format!("redis://{a}")), ("b", format!("redis+sentinel://{b}/main"))] {
+        assert_finding(
+            &report,
+            voter,
+            "connection",
+            "failure",
+            &format!("nothing listens at the address {address}"),
+        );
+    }
+    assert!(!report.to_string().contains("tops3cret"), "{report:#}");
+}
+
+#[test]
 fn check_finds_voter_slower_than_timeout() {
     let voters = Voters::warmed_up(3, TTL);
     let mut urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();

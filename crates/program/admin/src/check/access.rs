@@ -1,6 +1,6 @@
 //! Findings about what a server lets Quorate do: connect, and run the commands that it needs.
 
-use quorate_redis::{Inspection, VoterError, VoterErrorKind};
+use quorate_redis::{Address, Inspection, VoterError, VoterErrorKind};
 
 use super::examine::ExaminedVoter;
 use super::finding::{Findings, Severity, Topic};
@@ -10,7 +10,7 @@ const NO_NOTIFICATIONS_IMPACT: &str = "a clean handover then waits for the next 
 const NO_CLEANUP_IMPACT: &str =
     "elections work nevertheless, but voters keep records of names that nobody holds any more";
 
-pub(super) fn report_voter_error(error: &VoterError, findings: &mut Findings<'_>) {
+pub(super) fn report_voter_error(error: &VoterError, address: &Address, findings: &mut Findings<'_>) {
     let topic = match error.kind {
         _ if error.is_disabled_command() => Topic::Commands,
         VoterErrorKind::NoPerm => Topic::Rights,
@@ -20,7 +20,12 @@ pub(super) fn report_voter_error(error: &VoterError, findings: &mut Findings<'_>
         VoterErrorKind::Misconf | VoterErrorKind::ReadOnly | VoterErrorKind::OutOfMemory => Topic::Writes,
         _ => Topic::Connection,
     };
-    let (what, remedy) = error.advice();
+    // The error itself names no address, because it also appears in logs and in `/status`, which anyone may read.
+    let (what, remedy) = if error.kind == VoterErrorKind::Refused {
+        error.clone().with_problem(&format!("nothing listens at the address {address}")).advice()
+    } else {
+        error.advice()
+    };
     // This wording must also fit a server that is reachable but rejects the request.
     let why = "the voter does not vote until this is fixed";
     findings.failure(topic, what, why, &remedy.unwrap_or_else(|| READ_LOG_REMEDY.to_owned()));
@@ -68,7 +73,7 @@ pub(super) fn check_permissions(voter: &ExaminedVoter, inspection: &Inspection, 
             continue;
         }
         if error.kind == VoterErrorKind::Unsuitable {
-            report_voter_error(error, findings);
+            report_voter_error(error, &voter.address, findings);
             continue;
         }
         findings.failure(

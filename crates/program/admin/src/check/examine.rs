@@ -24,6 +24,8 @@ const MIN_POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(crate) struct ExaminedVoter {
     pub(crate) name: String,
+    /// The address of the primary that Sentinels or cluster nodes name, or else the configured one. It has no credentials.
+    pub(crate) address: Address,
     /// The host of the voter's server; `None` for a Unix socket.
     pub(crate) host: Option<String>,
     pub(crate) inspection: Result<Inspection, VoterError>,
@@ -95,7 +97,7 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<ExaminedVoter> {
             let round_trip = median(voter_samples.filter_map(|sample| sample.round_trip).collect());
             let (survey, election_only_survey, servers) =
                 survey.result.unwrap_or_else(|error| (Err(error), None, BTreeMap::new()));
-            let ConnectionInfo { host, username, prefix, connecting } = info;
+            let ConnectionInfo { address, username, prefix, connecting } = info;
             let mut inspection = inspection.result;
             if let Ok(inspection) = &mut inspection {
                 inspection.connect += connecting.handshake;
@@ -103,10 +105,11 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<ExaminedVoter> {
             let name = poll.name.clone();
             let group = groups.iter().find(|(voter, _)| *voter == name).map(|(_, group)| group.clone());
             let primary = group.as_ref().and_then(|group| group.verdict.as_ref().ok());
-            let host = primary.map_or(host, |primary| host_of(&primary.address));
+            let address = primary.map_or(address, |primary| primary.address.clone());
             ExaminedVoter {
                 name,
-                host,
+                host: host_of(&address),
+                address,
                 inspection,
                 survey,
                 election_only_survey,
@@ -152,16 +155,15 @@ async fn list_backends(
 
 /// The facts about a voter that are known without contacting it.
 struct ConnectionInfo {
-    host: Option<String>,
+    address: Address,
     username: String,
     prefix: String,
     connecting: ConnectTimes,
 }
 
 fn info((ScopedVoter { voter, scope }, connecting): (&ScopedVoter, ConnectTimes)) -> ConnectionInfo {
-    let host = host_of(voter.address());
     ConnectionInfo {
-        host,
+        address: voter.address().clone(),
         username: voter.username().to_owned(),
         prefix: scope.prefix().to_owned(),
         connecting,

@@ -29,12 +29,12 @@ const MIN_ROUND_TRIPS_PER_TIMEOUT: u32 = 3;
 
 pub(super) fn check(voter: &ExaminedVoter, timing: &Timing, findings: &mut Findings<'_>) {
     if let Some(group) = &voter.group {
-        witnesses::check(group, findings);
+        witnesses::check(group, &voter.address, findings);
     }
     let inspection = match &voter.inspection {
         Ok(inspection) => inspection,
         Err(_) if voter.group.as_ref().is_some_and(|group| group.verdict.is_err()) => return,
-        Err(error) => return access::report_voter_error(error, findings),
+        Err(error) => return access::report_voter_error(error, &voter.address, findings),
     };
     address::check(voter, findings);
     access::check_permissions(voter, inspection, findings);

@@ -14,13 +14,13 @@ const RECOMMENDED_WITNESSES: usize = 3;
 /// majorities of two different lists may not overlap.
 const SAME_LIST_REMEDY: &str = "give all candidates the same list";
 
-pub(super) fn check(survey: &GroupSurvey, findings: &mut Findings<'_>) {
+pub(super) fn check(survey: &GroupSurvey, address: &Address, findings: &mut Findings<'_>) {
     let mut errors =
         survey.responses.iter().map(|(_, response)| response.as_ref().err().map(|error| error.kind));
     let first = errors.next().flatten();
     let has_one_cause = first.is_some() && errors.all(|kind| kind == first);
     match &survey.verdict {
-        Err(error) if has_one_cause => return super::access::report_voter_error(error, findings),
+        Err(error) if has_one_cause => return super::access::report_voter_error(error, address, findings),
         Err(_) => report_no_majority(survey, findings),
         Ok(_) => {}
     }
