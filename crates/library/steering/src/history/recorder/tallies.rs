@@ -78,9 +78,31 @@ impl ChurnTrackers {
             }
             if handles.iter().any(|handle| handle.holds(now)) {
                 amendments.extend(tracker.take_tenures_to_rewrite(&stored));
+            } else {
+                show_rollout_findings(tracker, stored, handles);
             }
         }
         amendments
+    }
+}
+
+/// Amends the history in a standby's status as the leader amends it at the voters. A standby would read that only after the next
+/// change of leader, and until then show a stop as undecided that its own metrics count.
+fn show_rollout_findings(tracker: &mut ChurnTracker, mut history: Vec<Tenure>, handles: &[SteeringHandle]) {
+    let findings = tracker.take_tenures_to_rewrite(&history);
+    if findings.is_empty() {
+        return;
+    }
+    // Nothing is written, so make the tracker forget that it has handed the findings out: this candidate may be elected.
+    tracker.take_tenures_to_rewrite(&[]);
+
+    for finding in findings {
+        if let Some(tenure) = history.iter_mut().find(|tenure| tenure.term == finding.term) {
+            *tenure = finding;
+        }
+    }
+    for handle in handles {
+        handle.set_history(history.clone());
     }
 }
 
