@@ -538,6 +538,7 @@ components:
         voters: { type: integer, description: How many voters there are. }
         votersHeld: { type: integer, description: How many voters count towards its lease. }
         leader: { $ref: "#/components/schemas/Leader" }
+        leaderUnknown: { type: boolean, description: "True if `leader` is null, but voters that do not respond may hide a leader." }
         work: { $ref: "#/components/schemas/Work" }
         voter: { type: array, items: { $ref: "#/components/schemas/Voter" } }
         voterChange: { $ref: "#/components/schemas/VoterChange" }
@@ -551,6 +552,11 @@ components:
           description: The latest leaderships of this election by any candidate, oldest first.
           type: array
           items: { $ref: "#/components/schemas/Leadership" }
+        leaderChanges:
+          description: The ends of those leaderships by term, with the verdicts of `quorate history` (docs/reference/churn.md).
+          type: array
+          items: { $ref: "#/components/schemas/LeaderChange" }
+        now: { $ref: "#/components/schemas/Time", description: The time on this candidate's clock. }
         candidates: { $ref: "#/components/schemas/Candidates" }
         absentRevisions: { $ref: "#/components/schemas/AbsentRevisions" }
 
@@ -580,6 +586,7 @@ components:
               since: { $ref: "#/components/schemas/Time" }
               validityRemainingMs: { $ref: "#/components/schemas/Milliseconds" }
               leader: { $ref: "#/components/schemas/Leader" }
+              leaderUnknown: { type: boolean }
               work: { $ref: "#/components/schemas/Work" }
         candidates: { $ref: "#/components/schemas/Candidates" }
         absentRevisions: { $ref: "#/components/schemas/AbsentRevisions" }
@@ -701,6 +708,17 @@ components:
         rollout: { type: boolean, description: "Whether a rollout stopped the leader's pod, once that is known (docs/reference/churn.md)." }
         afterRelease: { type: boolean, description: "True if the previous leader is known to have released its lease." }
         expiredTerm: { $ref: "#/components/schemas/Term", description: "The previous leader's term, if its lease expired." }
+
+    LeaderChange:
+      type: object
+      required: [term, at, cause, churn]
+      properties:
+        term: { $ref: "#/components/schemas/Term", description: "The term that ended. `history` lacks it if its leader crashed at once." }
+        at: { $ref: "#/components/schemas/Time", description: "When it ended, or else when the next one began." }
+        cause:
+          description: A clean stop is a `rollout`, a `disruption` or `undecided` in a pod, and a `restart` or `restartLoop` on a host.
+          enum: [fault, switchover, disruption, restartLoop, restart, rollout, undecided, planned]
+        churn: { type: boolean, description: Whether the change counts as churn. }
 
     Event:
       type: object

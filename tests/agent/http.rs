@@ -4,6 +4,7 @@ mod browser;
 mod history_limit;
 mod old_clients;
 mod page;
+mod status;
 
 use std::time::Duration;
 

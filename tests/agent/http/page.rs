@@ -1,5 +1,8 @@
 //! The page of an agent, in a real browser.
 
+mod silence;
+mod timeline;
+
 use std::fs;
 use std::path::Path;
 

@@ -188,6 +188,21 @@ impl ElectionHandle {
         self.list().can_block_quorum(self.observations().voters_held_by_others())
     }
 
+    /// Whether this candidate knows no leader, but silent voters may hide one. Even with a quorum, the voters that respond may
+    /// show too little of a leader's majority.
+    #[must_use]
+    pub fn is_leader_unknown(&self, now: Moment) -> bool {
+        let list = self.list();
+        let observations = self.observations();
+        let responding = observations.responding_voters();
+        let held = observations.voters_held_by_others();
+        let silent = list.active_voters().without(responding);
+
+        let depends_on_silent = !list.is_quorum(held) && list.is_quorum(held.with(silent));
+        self.shared.current_leader(&observations, now).is_none()
+            && (!list.is_quorum(responding) || depends_on_silent)
+    }
+
     /// The candidate's full status, as served on `/status`.
     #[must_use]
     pub fn snapshot(&self, now: Now) -> Snapshot {

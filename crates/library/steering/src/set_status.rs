@@ -34,6 +34,8 @@ struct Summary {
     since: String,
     validity_remaining_ms: u64,
     leader: Option<Leader>,
+    /// Whether silent voters may hide a leader.
+    leader_unknown: bool,
     /// The state of the leader's work.
     #[serde(skip_serializing_if = "Option::is_none")]
     work: Option<WorkState>,
@@ -72,6 +74,7 @@ impl Summary {
             since: handle.role_since(),
             validity_remaining_ms: whole_ms(handle.remaining(now.at)),
             leader: handle.leader(now.at),
+            leader_unknown: handle.is_leader_unknown(now.at),
             work,
         }
     }

@@ -6,6 +6,7 @@
 
 mod answers;
 mod choice;
+mod leader_changes;
 mod leases;
 mod readyz;
 mod resign;

@@ -11,11 +11,12 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, MethodRouter, get, on, post};
 use axum::{Json, Router};
 use quorate_host::clock;
-use quorate_runtime::WorkState;
+use quorate_runtime::{Snapshot, WorkState, rfc3339};
 use quorate_steering::{CandidateStatus, RevisionStatus, SetStatus};
 use serde::Serialize;
 
 use super::choice::ErrorResponse;
+use super::leader_changes::{LeaderChange, leader_changes};
 use super::{Endpoints, leases, readyz, resign, root, switchover, verify, watch};
 use crate::planted;
 
@@ -177,6 +178,19 @@ impl<T> Status<T> {
     }
 }
 
+/// The status of a single election.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ElectionStatus {
+    #[serde(flatten)]
+    snapshot: Snapshot,
+    /// Whether silent voters may hide a leader.
+    leader_unknown: bool,
+    leader_changes: Vec<LeaderChange>,
+    /// This candidate's time, so that the page need not trust the browser's clock.
+    now: String,
+}
+
 /// A candidate in `/status`, with the fields that `quorate status` shows.
 #[derive(Serialize)]
 struct Candidate {
@@ -211,7 +225,11 @@ async fn status(
     } else {
         let entry = endpoints.single_election(query)?;
         let candidates = listed(entry.candidates(now.at));
-        Json(Status::new(entry.handle.snapshot(now), entry.leader_work(now.at), candidates)).into_response()
+        let snapshot = entry.handle.snapshot(now);
+        let leader_changes = leader_changes(&snapshot.history);
+        let leader_unknown = entry.handle.is_leader_unknown(now.at);
+        let election = ElectionStatus { snapshot, leader_unknown, leader_changes, now: rfc3339(now.wall_us) };
+        Json(Status::new(election, entry.leader_work(now.at), candidates)).into_response()
     };
     Ok(([(CACHE_CONTROL, "no-store")], document).into_response())
 }

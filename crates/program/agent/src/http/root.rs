@@ -19,8 +19,12 @@ use super::choice::ErrorResponse;
 use super::readyz::ReadinessRequest;
 
 const PAGE: &str = include_str!("page/page.html");
-const STYLE: &str = include_str!("page/page.css");
-const SCRIPT: &str = include_str!("page/page.js");
+const STYLE: &str = concat!(include_str!("page/page.css"), include_str!("page/timeline.css"));
+const SCRIPT: &str = concat!(
+    include_str!("page/page.js"),
+    include_str!("page/leaderships.js"),
+    include_str!("page/timeline.js")
+);
 
 /// The content security policy: the page loads its own style and script, sends requests to this candidate, and
 /// can do nothing else.

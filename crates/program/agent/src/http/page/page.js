@@ -7,6 +7,7 @@ const TIMEOUT_MS = 5000;
 // More rows would only cost time: the filter finds the other elections.
 const MAX_ROWS = 200;
 const FAILURES_SHOWN_MS = 5 * 60 * 1000;
+const HIDDEN_LEADER = 'Voters that do not answer this candidate may have a leader.';
 
 const find = (id) => document.getElementById(id);
 
@@ -62,20 +63,22 @@ const address = (election) => `?election=${encodeURIComponent(election)}`;
 const end = (led, leader) => {
   if (led.to) return time(led.to);
   if (led.endedBefore) return `${time(led.endedBefore)} or earlier`;
-  return led.term === leader?.term ? 'now' : '';
+  return led.term === leader?.term ? 'now' : 'unknown';
 };
 
-const whyEnded = ({ ended, by, exitCode, cutOff }) => {
+const whyEnded = ({ ended, by, exitCode, cutOff }, reason = ended) => {
   const result = [
     exitCode !== undefined && ended !== 'completed' && `exit code ${exitCode}`,
     cutOff && `cut off: ${cutOff}`,
   ].filter(Boolean).join(', ');
-  return [ended, by && `by ${by}`, result && `(${result})`].filter(Boolean).join(' ');
+  return [reason, by && `by ${by}`, result && `(${result})`].filter(Boolean).join(' ');
 };
 
-const holder = (voter, leader) => {
-  if (voter.holdsLeader) return [called(leader), 'name good'];
-  return voter.foreignKey ? ['another client', 'bad'] : 'nobody';
+const holder = (voter, status) => {
+  if (voter.holdsLeader) return [called(status.leader), 'name good'];
+  if (!voter.reachable) return 'unknown';
+  if (voter.foreignKey) return ['another client', 'bad'];
+  return status.leaderUnknown ? 'unknown' : 'nobody';
 };
 
 const state = (voter) => {
@@ -126,8 +129,8 @@ const describeRevision = ({ name, standing, attempts }) => ({
 }[standing]);
 
 // Leaderships whose work has failed in the last five minutes.
-const recentFailures = ({ history = [] }) => (
-  history.filter((led) => led.ended === 'failed' && Date.now() - new Date(led.to) < FAILURES_SHOWN_MS).length
+const recentFailures = ({ history = [], now = Date.now() }) => (
+  history.filter((led) => led.ended === 'failed' && new Date(now) - new Date(led.to) < FAILURES_SHOWN_MS).length
 );
 
 const workProblem = (status) => {
@@ -138,14 +141,16 @@ const workProblem = (status) => {
   ].filter(Boolean).join(' ');
 };
 
-// `leading` says what a candidate leads, if anything, and `works` whether that work is ready.
-const showCandidates = ({ identity, candidates = [] }, leading, works) => {
+// `leading` says what a candidate leads, if anything, and `works` whether that work is ready. If `isUnsure`,
+// any other candidate may lead.
+const showCandidates = ({ identity, candidates = [] }, leading, works, isUnsure) => {
   const sorted = [...candidates].sort((a, b) => order.compare(a.identity, b.identity));
   fill('candidates', sorted.map((one) => {
     const role = leading(one.identity);
     const obstacle = role ? `${role}, but ${one.unable}` : `cannot lead: ${one.unable}`;
     const revision = one.revision && describeRevision(one.revision);
-    const text = [one.unable ? obstacle : role || 'standby', revision].filter(Boolean).join('; ');
+    const otherwise = isUnsure && one.identity !== identity ? 'unknown' : 'standby';
+    const text = [one.unable ? obstacle : role || otherwise, revision].filter(Boolean).join('; ');
     const isBad = one.unable || one.revision?.standing === 'failed' || (role && !works(one.identity));
     const usual = role ? 'good' : '';
     return [
@@ -159,21 +164,23 @@ const showCandidates = ({ identity, candidates = [] }, leading, works) => {
 
 const detail = (change) => {
   if (change.event !== 'leader-changed') return change.reason ?? '';
-  return [`to ${change.term == null ? 'nobody' : called({ identity: change.leader })}`, 'name'];
+  return [`to ${change.term == null ? 'no known leader' : called({ identity: change.leader })}`, 'name'];
 };
 
 // Renders the status of a single election.
 const showOne = (status) => {
-  const { leader, voter: voters } = status;
-  headline(leader ? `${called(leader)} leads` : 'Nobody leads', status.election);
+  const { leader, leaderUnknown, voter: voters } = status;
+  const withoutLeader = leaderUnknown ? 'The leader is unknown' : 'Nobody leads';
+  headline(leader ? `${called(leader)} leads` : withoutLeader, status.election);
   put(find('candidate'), `as ${status.identity} sees it, ${status.role === 'leader' ? 'the leader' : 'a standby'}`);
-  put(find('problem'), lackOfQuorum(status) || workProblem(status));
+  put(find('problem'), lackOfQuorum(status) || (leaderUnknown && HIDDEN_LEADER) || workProblem(status));
   showPause(status.pause);
   const left = status.leaseRemainingMs;
+  const silent = voters.filter((voter) => !voter.reachable && !voter.holdsLeader).length;
   list(leader ? [
     ['Lease', `ends in ${(left / 1000).toFixed(1)} s unless it is renewed`],
     ['Work', status.work],
-    ['Held by', `${voters.filter((voter) => voter.holdsLeader).length} of ${voters.length} voters`],
+    ['Held by', `${voters.filter((voter) => voter.holdsLeader).length} of ${voters.length} voters${silent ? `, ${silent} unknown` : ''}`],
     ['Term', leader.term],
     ['Address', leader.address],
     ['Cluster', leader.cluster],
@@ -181,12 +188,12 @@ const showOne = (status) => {
   ] : []);
   find('lease').hidden = !leader;
   find('lease').value = left / status.ttlMs;
-  showCandidates(status, (identity) => (identity === leader?.identity ? 'leads' : ''), () => isWorking(status));
+  showCandidates(status, (identity) => (identity === leader?.identity ? 'leads' : ''), () => isWorking(status), leaderUnknown);
   fill('voters', voters.map((voter) => [
     [voter.name, 'name'],
-    holder(voter, leader),
+    holder(voter, status),
     state(voter),
-    voter.roundTripMs == null ? '' : `${voter.roundTripMs} ms`,
+    voter.roundTripMs == null || !voter.reachable ? '' : `${voter.roundTripMs} ms`,
   ]));
   fill('history', [...status.history ?? []].reverse().map((led) => [
     [whole(led), 'name'],
@@ -208,12 +215,18 @@ const showSet = (status) => {
   const { identity, elections } = status;
   const led = elections.filter((election) => election.role === 'leader').length;
   const paused = elections.filter((election) => election.phase === 'paused').length;
-  const without = elections.filter((election) => !election.leader && election.phase !== 'paused').length;
+  const unknown = elections.filter((election) => election.leaderUnknown).length;
+  const without = elections.filter((one) => !one.leader && !one.leaderUnknown && one.phase !== 'paused').length;
   const others = paused ? `Paused: ${paused} of ${elections.length}` : 'Every election has a leader';
-  headline(without ? `Without a leader: ${without} of ${elections.length}` : others, 'Quorate');
+  const lacking = [
+    without && `Without a leader: ${without} of ${elections.length}`,
+    unknown && `Leader unknown: ${unknown} of ${elections.length}`,
+  ].filter(Boolean).join('. ');
+  headline(lacking || others, 'Quorate');
   put(find('candidate'), `as ${identity} sees it, which leads ${led} of ${elections.length}`);
   const unready = elections.filter((election) => !isWorking(election));
-  put(find('problem'), unready.length ? `Work that is not ready: ${unready.length} of ${elections.length}` : '');
+  const problem = unready.length ? `Work that is not ready: ${unready.length} of ${elections.length}` : '';
+  put(find('problem'), unknown ? HIDDEN_LEADER : problem);
   // Clear the single-election view, which an earlier process at this address may have filled.
   list([]);
   find('lease').hidden = true;
@@ -221,10 +234,11 @@ const showSet = (status) => {
   showCandidates(status, (name) => {
     const share = elections.filter((election) => election.leader?.identity === name).length;
     return share ? `leads ${share} of ${elections.length}` : '';
-  }, (name) => !unready.some((election) => election.leader?.identity === name));
+  }, (name) => !unready.some((election) => election.leader?.identity === name), unknown > 0);
   const wanted = find('filter').value.toLowerCase();
   const leaderText = (one) => (isWorking(one) ? whole(one.leader) : `${whole(one.leader)}, work ${one.work}`);
-  const texts = (one) => [one.election, one.leader ? leaderText(one) : 'nobody', one.phase];
+  const noLeaderText = (one) => (one.leaderUnknown ? 'unknown' : 'nobody');
+  const texts = (one) => [one.election, one.leader ? leaderText(one) : noLeaderText(one), one.phase];
   const found = elections.filter((one) => texts(one).some((text) => text.toLowerCase().includes(wanted)));
   found.sort((a, b) => order.compare(a.election, b.election));
   fill('elections', found.slice(0, MAX_ROWS).map((one) => [
@@ -243,6 +257,7 @@ const show = (status) => {
   showChange(status.voterChange);
   if (status.elections) showSet(status);
   else showOne(status);
+  showTimeline(status);
 };
 find('filter').addEventListener('input', () => show(latest));
 
@@ -259,6 +274,8 @@ const ask = async () => {
     answered = new Date();
   } catch {
     put(find('problem'), `No answer since ${answered.toLocaleTimeString()}: what is shown here may be over`);
+    put(find('now'), answered.toLocaleTimeString());
+    hideCrowdedLabels();
   }
 };
 

@@ -1,0 +1,145 @@
+//! The picture of who led when.
+
+use quorate_testkit::candidate::{Launch, Voters, eventually};
+use serde_json::{Value, json};
+
+use super::{WIDTHS, assert_fits_all_viewports, crash, open};
+use crate::http::TTL;
+use crate::http::browser::Browser;
+use crate::http::status::{store_history, varied_history};
+
+/// The property of each element that `selector` finds, as a script on `one`.
+fn each(page: &mut Browser, selector: &str, property: &str) -> Value {
+    page.evaluate(&format!("[...document.querySelectorAll('{selector}')].map((one) => {property})"))
+}
+
+fn texts(page: &mut Browser, selector: &str) -> Value {
+    each(page, selector, "one.textContent")
+}
+
+fn assert_legible(page: &mut Browser, name: &str) {
+    const FLAWS: &str = "(() => {
+      const boxes = [...document.querySelectorAll('.bar, #marks .mark, #ticks span, #now')]
+        .filter((one) => getComputedStyle(one).visibility === 'visible')
+        .map((one) => [one.textContent, one.getBoundingClientRect()]);
+      const overlap = (a, b) => a !== b && a.left + 1 < b.right && b.left + 1 < a.right && a.top + 1 < b.bottom && b.top + 1 < a.bottom;
+      return boxes.filter(([, box]) => box.width < 7 || boxes.some(([, other]) => overlap(box, other))).map(([text]) => text);
+    })()";
+    assert_fits_all_viewports(page, name);
+    for width in WIDTHS {
+        page.resize(width, "light");
+        eventually("nothing overlaps or is too thin", || page.evaluate(FLAWS) == json!([]));
+    }
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn timeline_shows_leaderships_gaps_and_reasons() {
+    let voters = Voters::warmed_up(3, TTL);
+    store_history(&voters, &varied_history());
+    let leader = Launch::new("a", voters.urls(), TTL).start();
+    eventually("it has recorded its term", || leader.status()["history"][6].is_object());
+    let standby = Launch::new("idle", voters.urls(), TTL).start();
+    let page = &mut open(&standby);
+    page.wait_for_text("4 of 7 changes counted as churn");
+    page.wait_for_text("idle (this one)");
+
+    let lanes = json!(["a", "b", "c", "an unlisted leader", "idle", "no leader", "paused", "unknown"]);
+    assert_eq!(texts(page, "#lanes .lane > span"), lanes);
+    assert_eq!(
+        texts(page, ".bar:not(.current)"),
+        json!(["29 d", "?", "20 ms", "30 min", "60 s", "48 s", "?"])
+    );
+    assert_eq!(texts(page, ".bar.open"), json!(["?", "?"]));
+    assert_eq!(texts(page, ".gap.paused"), json!(["60 min"]));
+    assert_eq!(
+        texts(page, ".gap.nobody").as_array().unwrap()[..3],
+        ["4 ms", "5 ms", "11 s"],
+        "skew is no gap"
+    );
+
+    assert_eq!(texts(page, "#marks .churn"), json!(["B", "D", "F", "G"]));
+    let legend = json!([
+        "B 1 × churn the work failed (exit code 3)",
+        "D 1 × churn the leader crashed or was cut off, and its lease expired",
+        "F 1 × churn a leader crashed before it could record its name",
+        "G 1 × churn switchover by ann",
+        "A 1 × no churn paused by ann",
+        "C 1 × no churn the leader stopped cleanly, or resigned",
+        "E 1 × no churn a rollout replaced the pod",
+    ]);
+    assert_eq!(
+        each(page, "#reasons li", "[...one.children].map((part) => part.textContent).join(' ')"),
+        legend
+    );
+
+    let details = "for 20 ms. End: the work failed (exit code 3) (churn). Then nobody led for 4 ms.";
+    assert!(
+        page.accessibility_nodes().iter().any(|(role, name)| role == "button" && name.ends_with(details))
+    );
+    page.evaluate("find('buttons').children[1].focus(); document.activeElement.click(); show(latest)");
+    page.wait_for_text(details);
+    assert_eq!(page.evaluate("document.activeElement.ariaPressed"), "true", "a refresh keeps the focus");
+
+    assert_legible(page, "timeline");
+    assert!(page.page_errors.is_empty(), "{:?}", page.page_errors);
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn timeline_fits_the_last_twenty_pods_and_keeps_names_as_text() {
+    let name = |term: u64| format!("<img src=x> billing-reconciler-europe-west-7c9f8d6b5d-x2x{term}");
+    let entry = |term: u64| {
+        let from = format!("2024-03-01T10:00:{term}.000Z");
+        let to = format!("2024-03-01T10:00:{term}.001Z");
+        json!({"term": term, "identity": name(term), "from": from, "to": to, "ended": "switchover", "by": "<img src=x>"})
+    };
+    let voters = Voters::warmed_up(3, TTL);
+    store_history(&voters, &(10..40).map(entry).collect::<Vec<_>>());
+    let agent = Launch::new(&name(40), voters.urls(), TTL).start();
+    eventually("it has recorded its term", || agent.status()["history"][30].is_object());
+    let page = &mut open(&agent);
+    page.wait_for_text("19 × churn");
+
+    assert_eq!(texts(page, "#lanes .lane > span:not(.aside)"), (21..=40).map(name).collect::<Value>());
+    page.evaluate("find('buttons').firstChild.click()");
+    assert_eq!(page.evaluate("document.images.length"), 0);
+    assert_legible(page, "twenty");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn timeline_of_a_shard_follows_a_crash() {
+    let voters = Voters::warmed_up(3, TTL);
+    let member = |name| Launch::new(name, voters.urls(), TTL).election("shard-{0..0}").start();
+    let first = member("one");
+    let mut page = Browser::open(&format!("http://{}/?election=shard-0", first.address));
+    page.wait_for_text("Who led when");
+    let second = member("two");
+    let address = format!("http://{}/?election=shard-0", second.address);
+    page.send_command("Page.navigate", &json!({"url": address}));
+    page.wait_for_text("two (this one)\tstandby");
+    page.wait_for_text("one leads");
+
+    // Only a standby that has seen a renewal can measure the gap.
+    let mut before = u64::MAX;
+    eventually("it sees a renewal", || {
+        let left = page.evaluate("latest.leaseRemainingMs").as_u64().unwrap();
+        std::mem::replace(&mut before, left) < left
+    });
+    first.crash();
+    page.wait_for_text("1 of 1 change counted as churn");
+    assert_eq!(
+        each(&mut page, ".bar, .gap", "one.className"),
+        json!(["bar open", "bar current", "gap nobody"])
+    );
+
+    // What the page shows is now out of date.
+    let _port = crash(second);
+    page.wait_for_text("No answer since");
+    assert_ne!(texts(&mut page, "#now"), json!(["now"]));
+
+    // Quorate 0.5.0 sends neither field.
+    page.evaluate("delete latest.leaderChanges; delete latest.now; show(latest)");
+    assert_eq!(texts(&mut page, "#churn, .mark, .bar.current"), json!(["", "?"]));
+}
