@@ -91,12 +91,33 @@ fn notes_begin_with_three_short_steps() {
 fn notes_omit_completed_steps() {
     let notes = |values| WorkRelease::new(&values).notes();
     let scraped = notes(json!({"serviceMonitor": {"enabled": true}}));
-    for words in ["runs your worker", "--set readiness=leader\n", "--set prometheusRule.enabled=true\n"] {
+    for words in ["runs your worker", "--set readiness=leader\n", "--set prometheusRule.enabled=true "] {
         assert!(scraped.contains(words), "{scraped}");
     }
-    let complete = notes(json!({"readiness": "leader", "prometheusRule": {"enabled": true}}));
+    let rules = json!({"enabled": true, "labels": {"release": "monitoring"}});
+    let complete = notes(json!({"readiness": "leader", "prometheusRule": rules}));
     assert!(!complete.contains("--reuse-values"), "{complete}");
     assert!(!notes(json!({"elections": ["a", "b"]})).contains("readiness=leader"));
+}
+
+#[test]
+fn notes_add_stack_label_to_unlabelled_monitors_and_rules() {
+    let enabled = "podMonitor.enabled=true,prometheusRule.enabled=true";
+    for (values, expected) in [
+        ("replicas=0", &["podMonitor", "prometheusRule"][..]),
+        ("serviceMonitor.enabled=true", &["prometheusRule", "serviceMonitor"]),
+        ("prometheusRule.enabled=true", &["prometheusRule"]),
+        (enabled, &["podMonitor", "prometheusRule"]),
+        (&format!("{enabled},commonLabels.team=a,prometheusRule.labels.team=a"), &["podMonitor"]),
+        (&format!("{enabled},podMonitor.labels.team=a,prometheusRule.labels.team=a"), &[]),
+        (&format!("{enabled},commonLabels.release=monitoring"), &[]),
+    ] {
+        let notes = notes_without_work(values);
+        let words = notes.split([' ', ',', '\n']);
+        let labelled: Vec<_> = words.filter_map(|word| word.strip_suffix(".labels.release=STACK")).collect();
+        assert_eq!(labelled, expected, "{values}: {notes}");
+        assert!(notes.contains("/targets and /rules"), "{values}: {notes}");
+    }
 }
 
 #[test]
