@@ -36,9 +36,7 @@ busybox=$(type -P busybox)
 applets=("$busybox=/bin/"{sh,date,hostname,httpd,sleep,wget})
 # Some systems have a static one, which needs no libraries.
 ! ldd "$busybox" &>/dev/null || applets+=(--program busybox)
-for tag in 1.36.1 latest; do
-    image "busybox-$tag" "docker.io/library/busybox:$tag" "${applets[@]}"
-done
+image busybox docker.io/library/busybox:1.36.1 "${applets[@]}"
 
 if [ -e .tools/monitoring/installed ]; then
     image monitoring quorate.test/monitoring:1 --entry /bin/prometheus --user 65534:65534 \

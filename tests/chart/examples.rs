@@ -90,6 +90,7 @@ fn example_prometheus_configuration_and_rules_are_valid() {
         .unwrap();
     let rules = Command::new("bash")
         .args(["-euc", line])
+        .stdin(fs::File::open(repo_root().join("deploy/examples/worker-values.yaml")).unwrap())
         .env("PATH", path)
         .current_dir(repo_root())
         .output()

@@ -13,9 +13,12 @@ fn example_values_in_manual_render() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("values.json");
     let mut rendered = Vec::new();
-    for block in
-        [blocks("kubernetes/install.md", "yaml"), blocks("../charts/quorate/README.md", "yaml")].concat()
-    {
+    let examples = [
+        blocks("kubernetes/install.md", "yaml"),
+        blocks("../charts/quorate/README.md", "yaml"),
+        vec![include_str!("../../deploy/examples/worker-values.yaml").to_owned()],
+    ];
+    for block in examples.concat() {
         let mut values: Value = serde_yaml::from_str(&block).unwrap();
         if values["voters"].is_null() {
             values["bundledVoters"] = json!({"enabled": true});

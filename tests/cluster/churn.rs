@@ -6,12 +6,11 @@ use std::fs;
 use serde_json::json;
 
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready, name};
-use super::prometheus::{self, Prometheus};
+use super::prometheus::{self, CHURN, Prometheus};
 use super::release::Release;
 use super::watch::CANDIDATES;
 use super::work_log::await_old_pods_deleted;
 
-const CHURN: &str = "QuorateLeaseChurn";
 const OBJECT: &str = "elector-quorate";
 
 fn value(prometheus: &Prometheus, expression: &str) -> Option<u32> {
@@ -23,7 +22,6 @@ fn await_stable_leader(release: &Release, prometheus: &Prometheus) -> String {
     await_old_pods_deleted(release.namespace, CANDIDATES);
     let mut leader = None;
     eventually("three pods are scraped, and one leads", TEST_TIMEOUT, || {
-        prometheus.discover();
         let pods: BTreeSet<_> = release.candidates().iter().filter(|pod| is_ready(pod)).map(name).collect();
         let series = prometheus.query("quorate_is_leader");
         let scraped = series.iter().map(|one| one["metric"]["pod"].as_str().unwrap().to_owned());
@@ -49,9 +47,12 @@ fn evict(namespace: &TestNamespace, pod: &str) {
 fn churn_alert_fires_for_evictions_but_not_rollout() {
     let namespace = TestNamespace::new("churn");
     prometheus::install_crds(&namespace);
-    let values = ["--set=election=orders,podMonitor.enabled=true,prometheusRule.enabled=true"];
+    let values = [
+        "--set=election=orders,serviceMonitor.enabled=true,serviceMonitor.interval=5s,prometheusRule.enabled=true",
+        "--set=commonLabels.release=STACK",
+    ];
     let release = Release::install(&namespace, "helm-4", &values);
-    let prometheus = Prometheus::start(&namespace, OBJECT, OBJECT);
+    let prometheus = Prometheus::with_operator(&namespace);
     await_stable_leader(&release, &prometheus);
 
     namespace.kubectl_stdout(&["rollout", "restart", "deployment", OBJECT]);

@@ -22,8 +22,12 @@ pub struct Terminal {
 
 impl Terminal {
     pub fn new(namespace: &TestNamespace) -> Self {
+        Self::with_helm(namespace, "helm-4")
+    }
+
+    pub fn with_helm(namespace: &TestNamespace, helm: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        symlink(repo_root().join(".tools/chart/bin/helm-4"), folder.path().join("helm")).unwrap();
+        symlink(repo_root().join(".tools/chart/bin").join(helm), folder.path().join("helm")).unwrap();
         symlink(env!("CARGO_BIN_EXE_quorate"), folder.path().join("quorate")).unwrap();
         let program = kubectl().get_program().to_owned();
         if Path::new(&program).is_absolute() {

@@ -1,33 +1,21 @@
-//! What a new user does first: the README's example, and the kustomization.
+//! What a new user does first: a release with the default voters, and the kustomization.
 
-use quorate_testkit::manual::DocumentedOutput;
 use quorate_testkit::process::outcome;
 use serde_json::Value;
 
 use super::documented::Terminal;
-use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually};
+use super::readme::inject_billing;
 use super::watch::CANDIDATES;
 
 #[test]
-fn readme_example_runs_one_worker_without_duplicate_voters() {
-    let namespace = TestNamespace::new("readme");
+fn default_release_runs_one_worker_without_duplicate_voters() {
+    let namespace = TestNamespace::new("first");
     let terminal = Terminal::new(&namespace);
-    let shown = DocumentedOutput::on("../README.md", "singleton");
-    // The nodes have Quorate's image already, and cannot pull that of the example. Theirs has no `date`.
-    let (_, commands) = shown.commands().split_once('\n').unwrap();
-    // The comparison repeats the last command, which may time out on a busy machine.
-    let (commands, _) = commands.trim_end().rsplit_once('\n').unwrap();
-    let commands =
-        commands.replace("busybox", "quorate.test/redis:7.0").replace("while date", "while echo billed");
-    terminal.run(&format!("set -e\n{commands}"));
-    terminal.compare(&shown, &namespace);
-    assert_eq!(namespace.pods("app=billing").iter().filter(|pod| is_ready(pod)).count(), 3);
+    terminal.run_block("--set replicas=0 --wait");
+    inject_billing(&terminal, &namespace);
     assert_eq!(namespace.pods(CANDIDATES).len(), 0, "the release has no idle candidates");
-    let logs = || namespace.kubectl_stdout(&["logs", "--selector=app=billing", "--tail=-1"]);
-    eventually("the work goes on", TEST_TIMEOUT, || {
-        logs().lines().filter(|&line| line == "billed").count() > 2
-    });
-    assert!(!logs().contains("command ended"), "{}", logs());
+
     let voters = || namespace.get(&["statefulset/leader-quorate-voter"])["spec"].clone();
     let installed: Value = voters();
     terminal.run("helm upgrade leader charts/quorate");

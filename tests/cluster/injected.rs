@@ -1,28 +1,21 @@
 //! `quorate inject` on real pods: the beginning of docs/kubernetes/install.md word for word, and the other kinds and modes.
 
-use std::collections::BTreeSet;
-
 use quorate_testkit::manual::DocumentedOutput;
 use serde_json::{Value, json};
 
 use super::documented::Terminal;
-use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready, name};
-use super::prometheus::{self, Prometheus, ServerProcess};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready};
+use super::prometheus::{self, CHURN, Prometheus};
+use super::server_process::ServerProcess;
 use super::work::with_voters;
 use super::work_log::{WorkLog, await_old_pods_deleted};
 
 const BILLING: &str = "app=billing";
-const CHURN: &str = "QuorateLeaseChurn";
 
 /// Two pods whose work crashes at once. Each crash ends the candidate's process, and its counters with it.
 fn start_crash_loop(terminal: &Terminal, namespace: &TestNamespace) {
     let mut crashing = workload("Deployment", "crashing");
-    let billing: Value = serde_yaml::from_str(include_str!("billing.yaml")).unwrap();
-    let pod = &mut crashing["spec"]["template"]["spec"];
-    let restricted = &billing["spec"]["template"]["spec"];
-    pod["securityContext"] = restricted["securityContext"].clone();
-    pod["containers"][0]["securityContext"] = restricted["containers"][0]["securityContext"].clone();
-    pod["containers"][0]["command"] = json!(["sh", "-c", "exit 3"]);
+    crashing["spec"]["template"]["spec"]["containers"][0]["command"] = json!(["sh", "-c", "exit 3"]);
     terminal.run(&format!("echo '{crashing}' | quorate inject --release leader | kubectl apply -f -"));
     eventually("its pods exist", TEST_TIMEOUT, || namespace.pods("app=crashing").len() == 2);
 }
@@ -49,11 +42,10 @@ fn assert_logs_show_work_of_leader(terminal: &Terminal, work_log: &WorkLog<'_>) 
 }
 
 #[test]
-fn install_guide_creates_singleton_with_churn_alert() {
+fn install_guide_creates_and_removes_singleton() {
     let namespace = TestNamespace::new("singleton");
     let terminal = Terminal::new(&namespace);
     let work_log = WorkLog::start(&namespace);
-    prometheus::install_crds(&namespace);
     terminal.run(&format!(
         "kubectl label namespace {} pod-security.kubernetes.io/enforce=restricted",
         namespace.name
@@ -71,16 +63,6 @@ fn install_guide_creates_singleton_with_churn_alert() {
     assert_logs_show_work_of_leader(&terminal, &work_log);
     assert_eq!(strategy(), original_strategy);
     work_log.clear();
-    terminal.run_block("prometheusRule.enabled=true");
-    let prometheus = Prometheus::start(&namespace, "leader-quorate", "leader-quorate-injected");
-    let until_scraped = || {
-        let pods: BTreeSet<String> = namespace.pods(BILLING).iter().map(name).collect();
-        eventually("the pods are scraped", TEST_TIMEOUT, || {
-            let series = prometheus.query("quorate_is_leader");
-            pods == series.iter().map(|one| one["metric"]["pod"].as_str().unwrap().to_owned()).collect()
-        });
-    };
-    until_scraped();
 
     // The local port comes from the kernel.
     let forward = terminal.block_with("port-forward deploy/billing").replace(" 9797\n", " :9797");
@@ -89,31 +71,13 @@ fn install_guide_creates_singleton_with_churn_alert() {
 
     terminal.run("kubectl rollout restart deployment/billing && kubectl rollout status deployment/billing");
     await_old_pods_deleted(&namespace, BILLING);
-    prometheus.discover();
-    until_scraped();
     for pod in namespace.pods(BILLING) {
         assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0, "no probe kills a standby");
     }
-    assert_eq!(prometheus.firing(CHURN), [""; 0], "an installation and a rollout are not churn");
-
-    start_crash_loop(&terminal, &namespace);
-    prometheus.discover();
-    let has_churn =
-        |name: &str| prometheus.firing(CHURN).contains(&format!("{}/deployment/{name}", namespace.name));
 
     work_log.kill("worker");
-    let mut kills = 0;
-    while !has_churn("billing") {
-        kills += 1;
-        assert!(kills <= 15, "no alert: {:?}", prometheus.query("quorate:lease_churn"));
-        work_log.kill("parent");
-    }
-    let alert = prometheus.alert_description(CHURN, &format!("{}/deployment/billing", namespace.name));
-    DocumentedOutput::on("../README.md", "churn").assert_matches(&alert.replace(&namespace.name, "default"));
-    eventually("the alert fires for the crash loop", 2 * TEST_TIMEOUT, || has_churn("crashing"));
-
-    let leaders = work_log.assert_one_at_a_time();
-    println!("measured: {leaders} leaders; the alert fired after {kills} of them were killed");
+    work_log.kill("parent");
+    work_log.assert_one_at_a_time();
 
     let without_a_number =
         terminal.run("kubectl get deployment billing -o json | quorate inject --remove 2>/dev/null");
@@ -127,6 +91,37 @@ fn install_guide_creates_singleton_with_churn_alert() {
         ["kubectl.kubernetes.io/restartedAt"]
     );
     assert_eq!(restored, original);
+}
+
+#[test]
+fn churn_alert_of_install_guide_fires_for_crashes_but_not_rollout() {
+    let namespace = TestNamespace::new("crashes");
+    let terminal = Terminal::new(&namespace);
+    let work_log = WorkLog::start(&namespace);
+    prometheus::install_crds(&namespace);
+    terminal.run_block("--set replicas=0 --wait");
+    terminal.run("quorate inject --release leader tests/cluster/billing.yaml | kubectl apply -f -");
+    terminal.run("kubectl rollout status deployment/billing");
+    terminal.run_block("prometheusRule.enabled=true");
+    let prometheus = Prometheus::with_operator(&namespace);
+    prometheus.await_candidates(BILLING);
+    prometheus.await_rules();
+
+    terminal.run("kubectl rollout restart deployment/billing && kubectl rollout status deployment/billing");
+    await_old_pods_deleted(&namespace, BILLING);
+    prometheus.await_candidates(BILLING);
+    assert_eq!(prometheus.firing(CHURN), [""; 0], "an installation and a rollout are not churn");
+
+    start_crash_loop(&terminal, &namespace);
+    for process in ["worker", "parent", "parent", "parent"] {
+        work_log.kill(process);
+    }
+    for name in ["billing", "crashing"] {
+        eventually(&format!("the alert fires for {name}"), 2 * TEST_TIMEOUT, || {
+            prometheus.firing(CHURN).contains(&format!("{}/deployment/{name}", namespace.name))
+        });
+    }
+    work_log.assert_one_at_a_time();
 }
 
 pub const EXTERNAL_VOTER_FLAGS: &str = "--voter a=redis://voter-0.voters --voter b=redis://voter-1.voters \

@@ -18,14 +18,18 @@ fn service_and_scrapes_follow_leader() {
         "quorate inject {EXTERNAL_VOTER_FLAGS} --replicas 2 --traffic leader tests/cluster/standbys.yaml | kubectl apply -f - \
          && kubectl rollout status deployment/server"
     ));
-    let prometheus = Prometheus::with_rules(&namespace, &json!({"groups": []}), "server");
-    let for_annotations: Value = serde_yaml::from_str(&blocks("reference/inject.md", "yaml")[0]).unwrap();
-    assert_eq!(prometheus.relabelings(), for_annotations, "the manual has the same rule");
+    let prometheus = Prometheus::with_operator(&namespace);
+
+    let documented = blocks("reference/inject.md", "yaml")[0].replace("source_labels", "sourceLabels");
+    assert_eq!(
+        namespace.get(&["podmonitor/server"])["spec"]["podMetricsEndpoints"][0]["relabelings"],
+        serde_yaml::from_str::<Value>(&documented).unwrap(),
+        "the manual has the same rule"
+    );
 
     let await_leader = |former: &str| {
         let mut leader = String::new();
         eventually("only the leader gets requests", TEST_TIMEOUT, || {
-            prometheus.discover();
             leader = namespace.pods("quorate.dev/role=leader").iter().map(name).collect();
             let up: Vec<Value> = prometheus
                 .query("up")

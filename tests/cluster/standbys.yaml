@@ -28,7 +28,7 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
-metadata: {name: server}
+metadata: {name: server, labels: {release: STACK}}
 spec:
   selector: {matchLabels: {app: server}}
   podMetricsEndpoints: [{port: web, path: /metrics}]

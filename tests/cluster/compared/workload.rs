@@ -11,7 +11,7 @@ use super::reports::{Report, Reports};
 use crate::documented::Terminal;
 use crate::injected::EXTERNAL_VOTER_FLAGS;
 use crate::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, is_ready, name};
-use crate::prometheus::ServerProcess;
+use crate::server_process::ServerProcess;
 use crate::work::with_voters;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

@@ -1,0 +1,141 @@
+//! The README's section about Kubernetes, as it is printed.
+
+use quorate_testkit::manual::DocumentedOutput;
+use quorate_testkit::process::outcome;
+
+use super::documented::Terminal;
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready, name, stdout_of};
+use super::prometheus::{self, CHURN, Prometheus};
+use super::watch::CANDIDATES;
+
+/// The first block, without the line that loads Quorate's image: the nodes have it already.
+fn installation() -> String {
+    DocumentedOutput::on("../README.md", "installed").commands().split_once('\n').unwrap().1.to_owned()
+}
+
+/// Somebody who pastes the README's blocks into one shell.
+struct Reader<'a> {
+    namespace: &'a TestNamespace,
+    terminal: Terminal,
+}
+
+impl<'a> Reader<'a> {
+    fn new(namespace: &'a TestNamespace, helm: &str) -> Self {
+        Self { namespace, terminal: Terminal::with_helm(namespace, helm) }
+    }
+
+    /// Runs a block in a shell that has the first block's function, and returns its output. That function has no timeout.
+    fn paste(&self, block: &str) -> String {
+        let first = installation();
+        let function = &first[first.find("leader() {").unwrap()..first.find("\n}\n").unwrap()];
+        let mut shell = self.terminal.command(r#"timeout --verbose 5m bash -ec "$BLOCK""#);
+        let printed = stdout_of(shell.env("BLOCK", format!("{function}\n}}\n{block}")));
+        println!("$ {block}\n{printed}");
+        printed
+    }
+
+    /// Compares the list of pods, and returns the Ready one when its worker responds at the Service.
+    fn await_serving_leader(&self, shown: &DocumentedOutput) -> String {
+        shown.assert_eventually_matches(|| {
+            let printed = self.terminal.run(shown.commands().lines().last().unwrap());
+            // Names are random, and the README has the standbys last.
+            let mut lines: Vec<&str> = printed.lines().collect();
+            lines.sort_by_key(|line| line.contains(" 0/1 "));
+            lines.join("\n")
+        });
+
+        let request =
+            "kubectl exec deploy/leader-quorate -c work -- wget -qO- http://leader-quorate-leader:8080";
+        let mut leader = String::new();
+        eventually("the Service leads to the only Ready pod", TEST_TIMEOUT, || {
+            leader = self.namespace.pods(CANDIDATES).iter().filter(|pod| is_ready(pod)).map(name).collect();
+            outcome(self.terminal.command(request).output().unwrap()).is_ok_and(|page| page.trim() == leader)
+        });
+        leader
+    }
+
+    fn install_and_delete_leader(&self, installation: &str) {
+        let printed = self.paste(installation);
+        assert!(printed.contains(" 1/1 "), "the block waits for a leader");
+        let first = self.await_serving_leader(&DocumentedOutput::on("../README.md", "installed"));
+
+        let replaced = DocumentedOutput::on("../README.md", "replaced");
+        self.paste(replaced.commands());
+        assert_ne!(self.await_serving_leader(&replaced), first);
+    }
+
+    fn fire_churn_alert(&self, prometheus: &Prometheus) {
+        prometheus.await_candidates(CANDIDATES);
+        prometheus.await_rules();
+        assert_eq!(prometheus.firing(CHURN), [""; 0]);
+
+        let alert = DocumentedOutput::on("../README.md", "churn");
+        self.paste(alert.commands());
+        eventually("the alert fires", TEST_TIMEOUT, || prometheus.firing(CHURN) == ["orders"]);
+        alert.assert_matches(
+            &prometheus.alert_description(CHURN, "orders").replace(&self.namespace.name, "default"),
+        );
+
+        let fired = prometheus.query("count_over_time(ALERTS%5B1h%5D)");
+        for labels in fired.iter().map(|series| &series["metric"]) {
+            assert!(
+                labels["alertstate"] == "pending" || labels["severity"] != "critical",
+                "a false page: {labels}"
+            );
+        }
+    }
+}
+
+/// Runs the block with `quorate inject`, on the voters of the release `leader`.
+pub fn inject_billing(terminal: &Terminal, namespace: &TestNamespace) {
+    let shown = DocumentedOutput::on("../README.md", "singleton");
+    // The comparison repeats the last command, which may time out on a busy machine.
+    let (commands, _) = shown.commands().trim_end().rsplit_once('\n').unwrap();
+    terminal.run(&format!("set -e\n{commands}"));
+    terminal.compare(&shown, namespace);
+    assert_eq!(namespace.pods("app=billing").iter().filter(|pod| is_ready(pod)).count(), 3);
+
+    let logs = || namespace.kubectl_stdout(&["logs", "--selector=app=billing", "--tail=-1"]);
+    eventually("the work goes on", TEST_TIMEOUT, || logs().matches(" UTC ").count() > 2);
+    assert!(!logs().contains("command ended"), "{}", logs());
+}
+
+fn assert_worker_fails_over_without_crds(helm: &str) {
+    let namespace = TestNamespace::new(helm);
+    let reader = Reader::new(&namespace, helm);
+    reader.install_and_delete_leader(&installation());
+
+    // In the full run, other tests have installed the CRDs.
+    let manifest = stdout_of(&mut reader.terminal.command("helm get manifest leader"));
+    assert!(!manifest.contains("monitoring.coreos.com"));
+}
+
+#[test]
+fn worker_fails_over_without_crds_under_helm_3() {
+    assert_worker_fails_over_without_crds("helm-3");
+}
+
+#[test]
+fn worker_fails_over_without_crds_under_helm_4() {
+    assert_worker_fails_over_without_crds("helm-4");
+}
+
+#[test]
+fn churn_alert_fires_with_operator() {
+    let namespace = TestNamespace::new("operator");
+    prometheus::install_crds(&namespace);
+    let reader = Reader::new(&namespace, "helm-4");
+    reader.install_and_delete_leader(&installation().replace("# --set", "--set"));
+    let prometheus = Prometheus::with_operator(&namespace);
+    reader.fire_churn_alert(&prometheus);
+
+    inject_billing(&reader.terminal, &namespace);
+}
+
+#[test]
+fn churn_alert_fires_with_example_prometheus() {
+    let namespace = TestNamespace::new("example");
+    let reader = Reader::new(&namespace, "helm-4");
+    reader.paste(&installation());
+    reader.fire_churn_alert(&Prometheus::from_example(&namespace));
+}
