@@ -1,6 +1,7 @@
 //! The picture of who led when.
 
-use quorate_testkit::candidate::{Launch, Voters, eventually};
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+use quorate_testkit::lease_client::Client;
 use serde_json::{Value, json};
 
 use super::{WIDTHS, assert_fits_all_viewports, crash, open};
@@ -15,6 +16,13 @@ fn each(page: &mut Browser, selector: &str, property: &str) -> Value {
 
 fn texts(page: &mut Browser, selector: &str) -> Value {
     each(page, selector, "one.textContent")
+}
+
+/// An election has a page only once the process takes part in it.
+fn open_election(page: &mut Browser, agent: &Agent, election: &str) {
+    eventually("it takes part", || agent.code(&format!("/status?election={election}")) == 200);
+    let url = format!("http://{}/?election={election}", agent.address);
+    page.send_command("Page.navigate", &json!({"url": url}));
 }
 
 fn assert_legible(page: &mut Browser, name: &str) {
@@ -113,11 +121,11 @@ fn timeline_of_a_shard_follows_a_crash() {
     let voters = Voters::warmed_up(3, TTL);
     let member = |name| Launch::new(name, voters.urls(), TTL).election("shard-{0..0}").start();
     let first = member("one");
-    let mut page = Browser::open(&format!("http://{}/?election=shard-0", first.address));
+    let mut page = open(&first);
+    open_election(&mut page, &first, "shard-0");
     page.wait_for_text("Who led when");
     let second = member("two");
-    let address = format!("http://{}/?election=shard-0", second.address);
-    page.send_command("Page.navigate", &json!({"url": address}));
+    open_election(&mut page, &second, "shard-0");
     page.wait_for_text("two (this one)\tstandby");
     page.wait_for_text("one leads");
 
@@ -142,4 +150,21 @@ fn timeline_of_a_shard_follows_a_crash() {
     // Quorate 0.5.0 sends neither field.
     page.evaluate("delete latest.leaderChanges; delete latest.now; show(latest)");
     assert_eq!(texts(&mut page, "#churn, .mark, .bar.current"), json!(["", "?"]));
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn agent_has_a_timeline_for_a_campaign() {
+    let voters = Voters::warmed_up(3, TTL);
+    let folder = tempfile::tempdir().unwrap();
+    let socket = folder.path().join("socket");
+    let agent = Launch::agent("a", voters.urls(), TTL).flag("--socket", socket.to_str().unwrap()).start();
+    let mut page = open(&agent);
+
+    let client = Client::Socket(socket);
+    let campaign = json!({"name": "orders", "campaign": true, "waitMs": 50_000});
+    client.take(&campaign).delete();
+    let _lease = client.take(&campaign);
+    open_election(&mut page, &agent, "orders");
+    page.wait_for_text("the leader stopped cleanly, or resigned");
 }
