@@ -8,7 +8,7 @@ enabled: true
 nameOverride: ""
 ## @param fullnameOverride Replaces the whole name of objects
 fullnameOverride: ""
-## @param election Name of the election, as printable text of up to 200 bytes. All candidates with the same name, key prefix and voters have one leader. Defaults to `<namespace>-<release>`
+## @param election Name of the election, as printable text of up to 200 bytes. All candidates with the same name, key prefix and voters have one leader. Defaults to `<namespace>-<release>`, which all aliases in an umbrella chart share: give each alias of a new installation its own name
 election: ""
 ## @param elections [array] Names or ranges of several elections, such as `["shard-{0..63}", reports]`. The Pods share them evenly, and `election` then only names their metrics. Changing the list needs no restart
 elections: []
