@@ -119,7 +119,9 @@ groups:
       - alert: QuorateSplitBrain
         expr: |-
           count by (job, namespace, election) (
-              (timestamp(quorate_is_leader{job="quorate"}) and quorate_is_leader{job="quorate"} == 1)
+              max by (job, namespace, election, pod, instance) (
+                timestamp(quorate_is_leader{job="quorate"}) and quorate_is_leader{job="quorate"} == 1
+              )
             > on (job, namespace, election) group_left ()
               1 + max by (job, namespace, election) (
                 timestamp(quorate_leader_tenure_seconds{job="quorate"}) - quorate_leader_tenure_seconds{job="quorate"}
@@ -127,10 +129,12 @@ groups:
               )
           ) > 1
           or
-          sum by (job, namespace, election) (
+          sum by (job, namespace, election) (max by (job, namespace, election, pod, instance) (
             min_over_time(quorate_set_led{job=~"quorate(-sets)?"}[3m])
               and quorate_set_led{job=~"quorate(-sets)?"} and quorate_set_led{job=~"quorate(-sets)?"} offset 3m
-          ) > max by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"} unless ignoring (election, kind) quorate_leases_held)
+          )) > max by (job, namespace, election) (
+            quorate_set_size{job=~"quorate(-sets)?"} unless ignoring (election, kind) quorate_leases_held
+          )
         labels: {severity: critical}
         annotations:
           summary: More than one candidate leads.
@@ -145,12 +149,14 @@ groups:
       - alert: QuorateOverrun
         expr: |-
           sum by (job, namespace, election) (
-            last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
-              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
-              unless resets(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or increase(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or sgn(time() - 900 < (max_over_time(quorate_last_overrun_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
-              unless quorate_last_overrun_timestamp_seconds{job=~"quorate(-sets)?"} == quorate_last_overrun_timestamp_seconds{job=~"quorate(-sets)?"} offset 15m
+            max by (job, namespace, election, pod, instance, kind, voter) (
+              last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
+                and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+                unless resets(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
+              or increase(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
+              or sgn(time() - 900 < (max_over_time(quorate_last_overrun_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
+                unless quorate_last_overrun_timestamp_seconds{job=~"quorate(-sets)?"} == quorate_last_overrun_timestamp_seconds{job=~"quorate(-sets)?"} offset 15m
+            )
           ) >= 1
         labels: {severity: critical}
         annotations:
@@ -189,8 +195,9 @@ groups:
               unless ignoring (election, rank) quorate_churn_timestamp_seconds{job=~"quorate(-sets)?",shard="",rank="1"}
           )[15m:15s])
           or floor(
-            sum by (job, namespace, election) (increase(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_released|elected_expired"}[15m]))
-              / max by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"} > 0)
+            sum by (job, namespace, election) (max by (job, namespace, election, pod, instance, reason) (
+              increase(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_released|elected_expired"}[15m])
+            )) / max by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"} > 0)
           )
       # The higher of the two counts, or else the estimate. In the job `quorate`, the name of a shard becomes the label `election`.
       - record: quorate:lease_churn
@@ -313,12 +320,14 @@ groups:
       - alert: QuorateVoterAmnesia
         expr: |-
           max by (namespace, voter) (
-            last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
-              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
-              unless resets(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or sgn(time() - 900 < (max_over_time(quorate_last_voter_amnesia_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
-              unless quorate_last_voter_amnesia_timestamp_seconds{job=~"quorate(-sets)?"} == quorate_last_voter_amnesia_timestamp_seconds{job=~"quorate(-sets)?"} offset 15m
+            max by (job, namespace, election, pod, instance, kind, voter) (
+              last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
+                and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+                unless resets(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
+              or increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
+              or sgn(time() - 900 < (max_over_time(quorate_last_voter_amnesia_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
+                unless quorate_last_voter_amnesia_timestamp_seconds{job=~"quorate(-sets)?"} == quorate_last_voter_amnesia_timestamp_seconds{job=~"quorate(-sets)?"} offset 15m
+            )
           ) >= 1
         labels: {severity: warning, job: quorate}
         annotations:
@@ -331,12 +340,14 @@ groups:
       - alert: QuorateClockTrip
         expr: |-
           sum by (job, namespace, election, pod) (
-            last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
-              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
-              unless resets(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or increase(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or sgn(time() - 900 < (max_over_time(quorate_last_clock_trip_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
-              unless quorate_last_clock_trip_timestamp_seconds{job=~"quorate(-sets)?"} == quorate_last_clock_trip_timestamp_seconds{job=~"quorate(-sets)?"} offset 15m
+            max by (job, namespace, election, pod, instance, kind, voter) (
+              last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
+                and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+                unless resets(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
+              or increase(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
+              or sgn(time() - 900 < (max_over_time(quorate_last_clock_trip_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
+                unless quorate_last_clock_trip_timestamp_seconds{job=~"quorate(-sets)?"} == quorate_last_clock_trip_timestamp_seconds{job=~"quorate(-sets)?"} offset 15m
+            )
           ) >= 1
         labels: {severity: warning}
         annotations:
@@ -365,9 +376,9 @@ groups:
       # This series exists while there has been a standby for 5m.
       - record: quorate:established_standby
         expr: |-
-          count_over_time((count by (job, namespace, election) (
+          count_over_time((count by (job, namespace, election) (group by (job, namespace, election, pod, instance) (
             quorate_set_size{job=~"quorate(-sets)?"} > 0 or quorate_is_leader{job="quorate"}
-          ) > 1)[5m:1m]) >= 5
+          )) > 1)[5m:1m]) >= 5
       # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
       # stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
       # second part accepts a standby in another cluster. One replica may be intended, so the last part demands that there was
@@ -375,14 +386,14 @@ groups:
       - alert: QuorateNoStandby
         expr: |-
           min_over_time((
-            count by (job, namespace, election) (
+            count by (job, namespace, election) (group by (job, namespace, election, pod, instance) (
               (quorate_set_size{job=~"quorate(-sets)?"}
                 or quorate_is_leader{job="quorate"} unless ignoring (election) quorate_set_able{job="quorate"} == 0)
                 unless quorate_set_able{job=~"quorate(-sets)?"} == 0
                 unless quorate_set_size{job=~"quorate(-sets)?"} == 0
                 unless ignoring (reason) quorate_inert{job=~"quorate(-sets)?"} == 1
                 unless sum without (voter) (quorate_voter_up{job=~"quorate(-sets)?"}) < quorate_quorum{job=~"quorate(-sets)?"}
-            )
+            ))
             or max by (job, namespace, election) (
               quorate_set_leaderless{job=~"quorate(-sets)?"} == 0
                 and quorate_set_size{job=~"quorate(-sets)?"} > 0 and quorate_paused{job=~"quorate(-sets)?"} == 0
@@ -456,20 +467,22 @@ groups:
       - record: quorate:epoch_resets
         expr: |-
           sum by (job, namespace, election, kind) (
-            last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
-              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[30m]) > time() - 1800
-              unless resets(quorate_epoch_resets_total{job=~"quorate(-sets)?"}[30m]) > 0
-            or increase(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
-            or sgn(time() - 1800 < (max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0) < time() + 60)
-              unless quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?"} == quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?"} offset 30m
+            max by (job, namespace, election, pod, instance, kind, voter) (
+              last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
+                and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > time() - 1800
+                unless resets(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
+              or increase(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
+              or sgn(time() - 1800 < (max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0) < time() + 60)
+                unless quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"} == quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"} offset 30m
+            )
           )
       # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
       - record: quorate:last_epoch_reset
         expr: |-
-          sum by (job, namespace, election, kind) (
+          sum by (job, namespace, election, kind) (max by (job, namespace, election, pod, instance, kind) (
             max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
             or last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
-          ) and on (job, namespace, election, kind) quorate:epoch_resets{job=~"quorate(-sets)?"}
+          )) and on (job, namespace, election, kind) quorate:epoch_resets{job=~"quorate(-sets)?"}
       # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
       - record: quorate:epoch_reset_time
         expr: |-
@@ -490,14 +503,14 @@ groups:
       # The third part keeps the result until the next reset, even if the work pauses or ends.
       - record: quorate:grown_term
         expr: |-
-          (
+          max by (job, namespace, election) (
             quorate:highest_term{job=~"quorate(-sets)?"} == max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[10800s])
               and last_over_time(quorate:term_growth_time{job=~"quorate(-sets)?"}[10800s]) + 90
                 > last_over_time(quorate:epoch_reset_time{job=~"quorate(-sets)?"}[10800s])
             or max by (job, namespace, election) (quorate_last_recovery_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 1800 > 0) + 5
               > max by (job, namespace, election) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?"}[30m]))
             or quorate:grown_term{job=~"quorate(-sets)?"} offset 1ms unless quorate:epoch_reset_time{job=~"quorate(-sets)?"}
-          ) and ignoring (kind) quorate:epoch_resets{job=~"quorate(-sets)?"}
+          ) and on (job, namespace, election) quorate:epoch_resets{job=~"quorate(-sets)?"}
       # An epoch reset pages only if no leader follows, or its term has fallen.
       - alert: QuorateEpochReset
         expr: |-
@@ -535,16 +548,24 @@ groups:
             stage of the change, and what is left to do.
           runbook: docs/reference/alerts.md#quoratevoterchangeunfinished
 
-      # A target that does not respond has only the labels of its scrape configuration.
+      # A target that does not respond has only the labels of its scrape configuration. In a crash loop, each short run would restart
+      # the wait. So the second part finds a target that keeps coming and going while none responds for half of the time. That leaves
+      # out a single outage that is over, a young pod, and a CronJob.
       - alert: QuorateMetricsAbsent
         expr: |-
           max by (job, namespace, service) (up{job=~"quorate(-sets)?"}) == 0
+          or 0 * group by (job, namespace, service) (
+            changes(up{job=~"quorate(-sets)?"}[15m]) > 2 and up{job=~"quorate(-sets)?"} and up{job=~"quorate(-sets)?",pod!~".+-[23][0-9]{7}-.{5}"} offset 10m
+          ) unless on (job, namespace, service) (
+            avg_over_time(up{job=~"quorate(-sets)?"}[15m]) >= 0.5 and up{job=~"quorate(-sets)?"}
+          )
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No candidate is scraped.
+          summary: The candidates are down, in a crash loop, or not scraped.
           description: >-
-            No candidate of {{ $labels.namespace }}/{{ $labels.service }} can be scraped, so no other alert can fire for it.
+            No candidate of {{ $labels.namespace }}/{{ $labels.service }} responds to scrapes, or only briefly, as in a crash loop. The
+            work may have stopped without any other alert.
           runbook: docs/reference/alerts.md#quoratemetricsabsent
   - name: "quorate-kubernetes"
     rules:

@@ -71,9 +71,10 @@ fn agent_mode_uses_election_set_alerts() {
     let all = objects(&ParentChart::new("helm-4").rendered("helm-4", &[AGENT, "--set=monitoring=true"]));
     let rules = object(&all, "PrometheusRule", "")["spec"]["groups"][0]["rules"].as_array().unwrap();
     let expression = |alert: &str| rules.iter().find(|rule| rule["alert"] == alert)?["expr"].as_str();
-    assert_eq!(
-        expression("QuorateMetricsAbsent"),
-        Some(r#"absent(quorate_set_size{namespace=~"space|",election="orders"})"#)
+    let absent = expression("QuorateMetricsAbsent").unwrap();
+    assert!(
+        absent.ends_with(r#"absent(quorate_set_size{namespace=~"space|",election="orders"})"#),
+        "{absent}"
     );
     assert!(
         expression("QuorateSplitBrain")

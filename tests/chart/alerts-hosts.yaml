@@ -16,8 +16,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: quorate, namespace: n, service: reports, severity: critical}
             exp_annotations:
-              summary: No candidate is scraped.
-              description: No candidate of n/reports can be scraped, so no other alert can fire for it.
+              summary: The candidates are down, in a crash loop, or not scraped.
+              description: No candidate of n/reports responds to scrapes, or only briefly, as in a crash loop. The work may have stopped without any other alert.
               runbook: docs/reference/alerts.md#quoratemetricsabsent
 
   - name: a missing leader is reported once for an election or a set, with the label of its job

@@ -51,8 +51,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, namespace: n, workload: my-billing, quorate_dev_release: release}
             exp_annotations:
-              summary: No candidate is scraped.
-              description: No pod of n/my-billing can be scraped, so no other alert can fire for its election.
+              summary: The candidates are down, in a crash loop, or not scraped.
+              description: No pod of n/my-billing responds to scrapes, or only briefly, as in a crash loop. The work may have stopped without any other alert.
               runbook: docs/reference/alerts.md#quoratemetricsabsent
       - {eval_time: 10m, alertname: QuorateMetricsAbsent}
 
@@ -196,3 +196,20 @@ tests:
       - expr: 'group by (election) (ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
         eval_time: 20m
         exp_samples: [{labels: '{election="x"}', value: 1}]
+
+  - name: a crash loop pages; a slow start, a past outage, failed scrapes, one pod of two, a CronJob and a young pod do not
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="n",quorate_dev_release="release",pod="loop-0"}', values: '1 0x3 1 0x3 1 0x3 1 0x3 1 0x3 1'}
+      - {series: 'up{namespace="n",quorate_dev_release="release",pod="slow-0"}', values: '_x15 0x3 1x7'}
+      - {series: 'up{namespace="n",quorate_dev_release="release",pod="past-0"}', values: '1x4 0x17 1x3'}
+      - {series: 'up{namespace="n",quorate_dev_release="release",pod="flaky-0"}', values: '1 1 0 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0 1 1'}
+      - {series: 'up{namespace="n",quorate_dev_release="release",pod="pair-0"}', values: '1 0x3 1 0x3 1 0x3 1 0x3 1 0x3 1'}
+      - {series: 'up{namespace="n",quorate_dev_release="release",pod="pair-1"}', values: '1x25'}
+      - {series: 'up{namespace="n",quorate_dev_release="release",pod="cron-29980000-x2k9q"}', values: '1 0x3 1 0x3 1 0x3 1 0x3 1 0x3 1'}
+      - {series: 'up{namespace="n",quorate_dev_release="release",pod="young-0"}', values: '_x13 1 0 0 1 0 0 1 0 0 1 0 0 1'}
+    promql_expr_test:
+      - expr: 'count by (workload) (ALERTS{alertstate="firing",alertname="QuorateMetricsAbsent"})'
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{workload="loop"}', value: 1}

@@ -113,6 +113,22 @@ fn rules_pass_prometheus_per_cluster_cases() {
     }
 }
 
+#[test]
+fn rules_pass_central_store_cases() {
+    assert_cases_in_file(
+        "alerts-central-store.yaml",
+        &["--set=prometheusRule.injected=auto,injector.enabled=true"],
+    );
+}
+
+/// The label is then in `ALERTS`, but not in the series that the rules join with it.
+#[test]
+fn configured_cluster_label_does_not_change_which_alerts_fire() {
+    for file in ["alerts-clusters.yaml", "alerts-cluster-label.yaml"] {
+        assert_cases_in_file(file, &["--set=prometheusRule.alertLabels.cluster=mine,injector.enabled=true"]);
+    }
+}
+
 pub const INJECTED_ARGS: [&str; 4] = ["--set", "replicas=0,prometheusRule.injected=auto", "--namespace", "n"];
 
 #[test]
@@ -195,7 +211,9 @@ fn every_threshold_and_window_can_be_set() {
     };
     let arguments: Vec<_> = names.iter().map(set).collect();
     let spec = rule_spec(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
-    let records = rules(&spec).into_iter().filter(|rule| rule["record"].is_string());
+    // `QuorateMetricsAbsent` has no window to set.
+    let has_window = |rule: &&Value| rule["record"].is_string() && rule["record"] != "quorate:candidate_up";
+    let records = rules(&spec).into_iter().filter(has_window);
     let changed = alerts(&spec)
         .into_iter()
         .filter(|rule| names.iter().any(|name| rule["alert"] == format!("Quorate{name}")));

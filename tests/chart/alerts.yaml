@@ -521,6 +521,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, namespace: n, election: l}
             exp_annotations:
-              summary: No candidate is scraped.
-              description: There are no metrics of election l, so no other alert of this group can fire.
+              summary: The candidates are down, in a crash loop, or not scraped.
+              description: No candidate of election l responds to scrapes, or only briefly, as in a crash loop. The work may have stopped without any other alert.
               runbook: docs/reference/alerts.md#quoratemetricsabsent

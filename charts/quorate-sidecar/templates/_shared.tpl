@@ -900,7 +900,9 @@ data:
   joined, namedJoined    the same without a list of namespaces, for an operand that is matched by `namespace` with one that has the
                          list, as after `and` or `unless`. Each copy of the list counts towards the 256 KiB of `kubectl apply`
   podsWith, …With        each of these, open for further matchers: `up{{ .podsWith }}pod="a"}`
-  scope, by              the labels that tell apart namespaces, and elections
+  scope, by, byCandidate the labels that tell apart namespaces, elections, and candidates, which two jobs may scrape
+  cluster                `cluster, ` for the start of another list of labels; empty in the plain rule file
+  alertScope             `scope`, for a join with ALERTS
   threshold, window      from the values, or the defaults; the window also as `seconds` and `windowInWords`
   failover               a wait that outlasts an ordinary failover; also as `failoverSeconds`
   own, userLabels        the alert's values, and the labels that the values give it
@@ -966,9 +968,11 @@ data:
 {{- $window := coalesce .own.window .alert.window "0s" -}}
 {{- $number := regexFind "[0-9]+" $window -}}
 {{- $unit := get (dict "s" "second" "m" "minute" "h" "hour") (trimPrefix $number $window) -}}
-{{- $scope := ternary "job, namespace" "namespace" .group.isPlain -}}
+{{- $scope := ternary "job, namespace" "cluster, namespace" .group.isPlain -}}
+{{- $overridesCluster := and (not .group.isPlain) (hasKey $userLabels "cluster") -}}
 {{- $context := merge (dict
-      "scope" $scope "by" (print $scope ", election")
+      "scope" $scope "by" (print $scope ", election") "byCandidate" (print $scope ", election, pod, instance")
+      "cluster" (ternary "" "cluster, " .group.isPlain) "alertScope" (ternary "namespace" $scope $overridesCluster)
       "threshold" (default .alert.threshold .own.threshold)
       "window" $window "seconds" (div (include "quorate-sidecar.milliseconds" $window) 1000)
       "windowInWords" (printf "%s %s%s" $number $unit (eq $number "1" | ternary "" "s"))
@@ -984,6 +988,8 @@ data:
   {{- $labels := default dict $rule.labels -}}
   {{- if $rule.alert -}}
     {{- $labels = mergeOverwrite $labels $userLabels -}}
+    {{- /* Prometheus fails a rule if two of its alerts end up with the same labels. */ -}}
+    {{- if $overridesCluster }}{{ $_ := set $rule "expr" (printf "max without (cluster) (\n%s\n)" (indent 2 $rule.expr)) }}{{ end -}}
     {{- /* These alerts sum up all namespaces, and go to that of the release. */ -}}
     {{- if and $.group.isInjected (has $.alert.about (list "voters" "capacity")) }}{{ $_ := set $labels "namespace" $.root.Release.Namespace }}{{ end -}}
     {{- with $.own.for -}}
@@ -1011,9 +1017,9 @@ data:
 # This series exists while there has been a standby for 5m.
 - record: quorate:established_standby
   expr: |-
-    count_over_time((count by ({{ .by }}) (
+    count_over_time((count by ({{ .by }}) (group by ({{ .byCandidate }}) (
       quorate_set_size{{ .pods }} > 0 or quorate_is_leader{{ .named }}
-    ) > 1)[5m:1m]) >= 5
+    )) > 1)[5m:1m]) >= 5
 {{- end }}
 # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
 # stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
@@ -1022,14 +1028,14 @@ data:
 - alert: QuorateNoStandby
   expr: |-
     min_over_time((
-      count by ({{ .by }}) (
+      count by ({{ .by }}) (group by ({{ .byCandidate }}) (
         (quorate_set_size{{ .pods }}
           or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .namedJoined }} == 0)
           unless quorate_set_able{{ .joined }} == 0
           unless quorate_set_size{{ .joined }} == 0
           unless ignoring (reason) quorate_inert{{ .joined }} == 1
           unless sum without (voter) (quorate_voter_up{{ .joined }}) < quorate_quorum{{ .joined }}
-      )
+      ))
       or max by ({{ .by }}) (
         quorate_set_leaderless{{ .pods }} == 0
           and quorate_set_size{{ .joined }} > 0 and quorate_paused{{ .joined }} == 0
@@ -1065,7 +1071,7 @@ data:
     ) == 0
     and on ({{ .by }})
     max_over_time(quorate_set_able{{ .pods }}[6m]) > 0
-    and on ({{ .by }})
+    and on ({{ .alertScope }}, election)
     (
         max_over_time(count_over_time((max by ({{ .by }}) (quorate_other_cluster_candidates{{ .joined }}) > 0)[5m:1m])[1h:1m]) >= 5
       or
@@ -1171,13 +1177,14 @@ data:
 - record: quorate:estimated_changes
   expr: |-
     changes(max by ({{ .by }}) (
-      quorate_term{{ .podsWith }}pod!~".+-[23][0-9]{7}-.{5}"} > 0
+      quorate_term{{ .podsWith }}pod!~{{ include "quorate-sidecar.cronJobPods" . | quote }}} > 0
         unless ignoring (election, rank) quorate_churn_timestamp_seconds{{ .joinedWith }}shard="",rank="1"}
     )[{{ .window }}:15s])
     {{- if .hasSets }}
     or floor(
-      sum by ({{ .by }}) (increase(quorate_transitions_total{{ .podsWith }}reason=~"elected_released|elected_expired"}[{{ .window }}]))
-        / max by ({{ .by }}) (quorate_set_size{{ .joined }} > 0)
+      sum by ({{ .by }}) (max by ({{ .byCandidate }}, reason) (
+        increase(quorate_transitions_total{{ .podsWith }}reason=~"elected_released|elected_expired"}[{{ .window }}])
+      )) / max by ({{ .by }}) (quorate_set_size{{ .joined }} > 0)
     )
     {{- end }}
 {{- end }}
@@ -1210,14 +1217,17 @@ data:
 
 {{/* Alerts that count rare events. _alert.tpl describes the context of these templates. */}}
 
-{{/* For each series of a `counter`, its events in the window, if it has any. The gauge `time` has the time of the last event. */}}
+{{/* For each candidate, the events of a `counter` in the window, if it has any. The gauge `time` has the time of the last event. */}}
 {{- define "quorate-sidecar.eventsInWindow" -}}
-last_over_time({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
-  and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{{ .joined }}[{{ .window }}]) > time() - {{ .seconds }}
-  unless resets({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
-or increase({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
-or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .window }}]) > 0) < time() + 60)
-  unless {{ .time }}{{ .joined }} == {{ .time }}{{ .joined }} offset {{ .window }}
+max by ({{ .byCandidate }}, kind, voter) (
+  last_over_time({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
+    and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{{ .joined }}[{{ .window }}]) > time() - {{ .seconds }}
+    unless resets({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
+  or increase({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
+  or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .joined }}[{{ .window }}]) > 0) < time() + 60)
+    unless {{ .time }}{{ .joined }} == {{ .time }}{{ .joined }} offset {{ .window }}
+)
+{{- if ne .pods .joined }} and on (namespace) last_over_time({{ .counter }}{{ .pods }}[{{ .window }}]){{ end }}
 {{- end }}
 
 {{- define "quorate-sidecar.rules.Overrun" }}
@@ -1278,20 +1288,20 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
 {{- $longer := printf "%ds" (add .seconds 9000) }}
 {{- /* With a configured severity, one rule reports every reset at once. */}}
 {{- $isGraded := not .userLabels.severity }}
-{{- $resets := print .podsWith `kind!="first"}` }}
+{{- $resets := dict "pods" (print .podsWith `kind!="first"}`) "joined" (print .joinedWith `kind!="first"}`) }}
 - record: quorate:epoch_resets
   expr: |-
     sum by ({{ .by }}, kind) (
-      {{- include "quorate-sidecar.eventsInWindow" (merge (dict "counter" "quorate_epoch_resets_total" "time" "quorate_last_epoch_reset_timestamp_seconds" "pods" $resets) .) | nindent 6 }}
+      {{- include "quorate-sidecar.eventsInWindow" (merge (dict "counter" "quorate_epoch_resets_total" "time" "quorate_last_epoch_reset_timestamp_seconds") $resets .) | nindent 6 }}
     )
 {{- if $isGraded }}
 # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
 - record: quorate:last_epoch_reset
   expr: |-
-    sum by ({{ .by }}, kind) (
+    sum by ({{ .by }}, kind) (max by ({{ .byCandidate }}, kind) (
       max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
       or last_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
-    ) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}
+    )) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}
 # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
 - record: quorate:epoch_reset_time
   expr: |-
@@ -1312,14 +1322,14 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
 # The third part keeps the result until the next reset, even if the work pauses or ends.
 - record: quorate:grown_term
   expr: |-
-    (
+    max by ({{ .by }}) (
       quorate:highest_term{{ .joined }} == max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}])
         and last_over_time(quorate:term_growth_time{{ .joined }}[{{ $longer }}]) + 90
           > last_over_time(quorate:epoch_reset_time{{ .joined }}[{{ $longer }}])
       or max by ({{ .by }}) (quorate_last_recovery_timestamp_seconds{{ .joined }} > time() - {{ .seconds }} > 0) + 5
         > max by ({{ .by }}) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joined }}[{{ .window }}]))
       or quorate:grown_term{{ .joined }} offset 1ms unless quorate:epoch_reset_time{{ .joined }}
-    ) and ignoring (kind) quorate:epoch_resets{{ .pods }}
+    ) and on ({{ .by }}) quorate:epoch_resets{{ .pods }}
 # An epoch reset pages only if no leader follows, or its term has fallen.
 {{- end }}
 - alert: QuorateEpochReset
@@ -1379,7 +1389,7 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
 {{- $release := dict "name" (printf "quorate.%s" $election) "selectors" $own "namespace" .Release.Namespace "isPlain" false
       "candidates" true "agents" $isAgent "hasNamed" (not $isSet) "hasSets" $isSet "replicas" $replicas
       "offByDefault" (get (dict "0" (list "MetricsAbsent" "NoStandby") "1" (list "NoStandby")) $replicas)
-      "voters" (dict "selectors" (list $own) "by" (list "namespace" "election")) -}}
+      "voters" (dict "selectors" (list $own) "by" (list "cluster" "namespace" "election")) -}}
 {{- $groups := list $release -}}
 
 {{- $labels := dict "quorate_dev_release" .Release.Name -}}
@@ -1392,7 +1402,7 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
         "candidates" true "agents" true "hasNamed" true "hasSets" true "capacity" (include "quorate-sidecar.bundledCapacity" . | int) -}}
   {{- /* Only one group has the alerts about the voters. */ -}}
   {{- if or (eq $coverage "true") (eq $replicas "0") $isShared (.Values.injector).enabled -}}
-    {{- $_ := set $injected "voters" (dict "selectors" (append $release.voters.selectors $selectors) "by" list) -}}
+    {{- $_ := set $injected "voters" (dict "selectors" (append $release.voters.selectors $selectors) "by" (list "cluster")) -}}
     {{- $_ := unset $release "voters" -}}
   {{- end -}}
   {{- $groups = append $groups $injected -}}
@@ -1469,7 +1479,7 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
 # requests.
 - alert: QuorateVotersNearCapacity
   expr: |-
-    sum(max by (namespace, pod) (10 / quorate_ttl_seconds{{ .pods }})) / {{ .capacity }} > {{ .threshold }}
+    sum{{ if .cluster }} by (cluster) {{ end }}(max by ({{ .cluster }}namespace, pod) (10 / quorate_ttl_seconds{{ .pods }})) / {{ .capacity }} > {{ .threshold }}
   for: 30m
   labels: {severity: warning}
   annotations:
@@ -1483,7 +1493,7 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
 # Each replica of the injector counts the same pods. The alert goes to the pods' namespace.
 - alert: QuoratePodWithoutCandidate
   expr: |-
-    max by (namespace, workload) (
+    max by ({{ .cluster }}namespace, workload) (
       label_replace(quorate_injector_pods_without_candidate{{ .injector.reports }}, "namespace", "$1", "pod_namespace", "(.*)")
     ) > 0
   for: 2m
@@ -1501,17 +1511,21 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
 # because a firewall may keep Prometheus out. Deleted pods are not targets, so the third part remembers them for a day.
 - alert: QuorateInjectorDown
   expr: |-
-    group by (namespace) (
+    group by ({{ .cluster }}namespace) (
       kube_deployment_status_replicas_available{{ .injector.deployment }} == 0
       {{- if .injector.isReachable }}
-      or up{{ .injector.pods }} == 0 and on (namespace) (max_over_time(up{{ .injector.pods }}[1d]) == 1 or ALERTS{alertname="QuorateInjectorDown"})
+      or up{{ .injector.pods }} == 0 and on ({{ ternary "namespace" .alertScope .isPlain }}) (max_over_time(up{{ .injector.pods }}[1d]) == 1 or ALERTS{alertname="QuorateInjectorDown"})
       {{- if .injector.isMonitored }}
       or max_over_time(up{{ .injector.pods }}[1d]) == 1
       {{- end }}
       {{- end }}
-    ) unless on (namespace) (
+    ) unless on ({{ .cluster }}namespace) (
       up{{ .injector.pods }} == 1 or kube_deployment_status_replicas_available{{ .injector.deployment }} > 0
     )
+    {{- /* A monitor's relabelings may set `cluster`, which kube-state-metrics then lacks. */}}
+    {{- if .cluster }}
+    unless on (namespace) kube_deployment_status_replicas_available{{ trimSuffix "}" .injector.deployment }},cluster=""} > 0
+    {{- end }}
   for: 2m
   labels: {severity: critical}
   annotations:
@@ -1649,25 +1663,56 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
     runbook: docs/reference/alerts.md#quoraterevisionfailed
 {{- end }}
 
+{{/* The number of leaders for each value of the labels `by`, if there are too many. The optional `filter` narrows the candidates. */}}
+{{- define "quorate-sidecar.excessLeaders" -}}
+{{- $filter := default "" .filter -}}
+count by ({{ .by }}) (
+    max by ({{ .byCandidate }}) (
+      timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .namedJoined }} == 1{{ $filter }}
+    )
+  > on ({{ .by }}) group_left ()
+    1 + max by ({{ .by }}) (
+      timestamp(quorate_leader_tenure_seconds{{ .namedJoined }}) - quorate_leader_tenure_seconds{{ .namedJoined }}
+        and quorate_is_leader{{ .namedJoined }} == 1
+    )
+) > 1
+or
+sum by ({{ .by }}) (max by ({{ .byCandidate }}) (
+  min_over_time(quorate_set_led{{ .pods }}[3m])
+    and quorate_set_led{{ .joined }} and quorate_set_led{{ .joined }} offset 3m{{ $filter }}
+)) > max by ({{ .by }}) (
+  quorate_set_size{{ .joined }} unless ignoring (election, kind) quorate_leases_held{{ $filter }}
+)
+{{- end }}
+
 {{- define "quorate-sidecar.rules.SplitBrain" }}
+{{- if .cluster }}
+# Namesakes in two clusters are one election only if their candidates have seen another cluster. A split may hide that cluster,
+# so the alert remembers this series for six hours. The label `election` of a set's series differs from those of its elections.
+- record: quorate:spans_clusters
+  expr: |-
+    group by ({{ .by }}) (
+      {{- if and .hasNamed .hasSets }}
+      quorate_is_leader{{ .named }} and ignoring (election, state) quorate_other_cluster_candidates{{ .joined }} > 0 or
+      {{- end }}
+      quorate_other_cluster_candidates{{ .pods }} > 0
+    )
+{{- end }}
 # A handover between two scrapes shows two leaders. So the first part counts a leader only if it was scraped more than a
 # second after the newest leader took over, and trusts no candidate's clock. The second part finds a set that has had
 # more leaders than elections for 3m. Agents are left out there, because each agent may have different elections.
 - alert: QuorateSplitBrain
   expr: |-
-    count by ({{ .by }}) (
-        (timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .namedJoined }} == 1)
-      > on ({{ .by }}) group_left ()
-        1 + max by ({{ .by }}) (
-          timestamp(quorate_leader_tenure_seconds{{ .namedJoined }}) - quorate_leader_tenure_seconds{{ .namedJoined }}
-            and quorate_is_leader{{ .namedJoined }} == 1
-        )
-    ) > 1
+    {{- if .cluster }}
+    {{- $spanning := printf "on (%s) last_over_time(quorate:spans_clusters%s[6h])" .by .joined }}
+    (
+      {{- include "quorate-sidecar.excessLeaders" . | nindent 6 }}
+    ) unless {{ $spanning }}
     or
-    sum by ({{ .by }}) (
-      min_over_time(quorate_set_led{{ .pods }}[3m])
-        and quorate_set_led{{ .joined }} and quorate_set_led{{ .joined }} offset 3m
-    ) > max by ({{ .by }}) (quorate_set_size{{ .joined }} unless ignoring (election, kind) quorate_leases_held)
+    {{- include "quorate-sidecar.excessLeaders" (merge (dict "by" "namespace, election" "filter" (print " and " $spanning)) .) | nindent 4 }}
+    {{- else }}
+    {{- include "quorate-sidecar.excessLeaders" . | nindent 4 }}
+    {{- end }}
   labels: {severity: critical}
   annotations:
     summary: More than one candidate leads.
@@ -1677,31 +1722,77 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
     runbook: docs/reference/alerts.md#quoratesplitbrain
 {{- end }}
 
+{{/* The alert about candidates that do not respond to scrapes. _alert.tpl describes the context of these templates. */}}
+
+{{/* The services whose targets are all down, or in a crash loop. Takes `up`, a selector that is open for further matchers, the labels
+`by` that name a service, and a format `labelled` that gives these labels to a target. `share` may replace the average of `up`. */}}
+{{- define "quorate-sidecar.unresponsiveServices" -}}
+{{- $up := print (trimSuffix "," .up) "}" -}}
+{{- $restarting := printf `changes(%s[15m]) > 2 and %s and %spod!~%q} offset 10m` $up $up .up (include "quorate-sidecar.cronJobPods" .) -}}
+{{- $share := default (printf "avg_over_time(%s[15m])" $up) .share -}}
+{{- $responding := printf "%s >= 0.5 and %s" $share $up -}}
+max by ({{ .by }}) ({{ printf .labelled $up }}) == 0
+or 0 * group by ({{ .by }}) (
+  {{ printf .labelled $restarting }}
+) unless on ({{ .by }}) (
+  {{ printf .labelled $responding }}
+)
+{{- end }}
+
+{{/* Matches the names of a CronJob's pods, which contain the minutes since 1970. */}}
+{{- define "quorate-sidecar.cronJobPods" -}}
+.+-[23][0-9]{7}-.{5}
+{{- end }}
+
 {{- define "quorate-sidecar.rules.MetricsAbsent" }}
-# A target that does not respond has only the labels of its scrape configuration.
+{{- $metric := ternary "quorate_set_size" "quorate_is_leader" .hasSets }}
+{{- $target := "cluster, election, pod, instance" }}
+{{- $local := printf "%snamespace=%q" .joinedWith (default "" .namespace) }}
+{{- if .namespace }}
+# `up` for a release's own pods, whose targets do not name their election. A pod that has responded stays with 0 while its
+# scrapes fail, and while no cluster has a candidate, so that the alert keeps its label `cluster`.
+- record: quorate:candidate_up
+  expr: |-
+    max by ({{ $target }}) (
+      {{ $metric }}{{ .pods }} >= bool 0
+      or 0 * quorate:candidate_up{{ $local }}} and on (cluster, pod, instance) up{namespace={{ quote .namespace }}} == 0
+      or 0 * quorate:candidate_up{{ $local }}} unless on () {{ $metric }}{{ .pods }}
+    )
+  labels: {namespace: {{ quote .namespace }}}
+{{- end }}
+# A target that does not respond has only the labels of its scrape configuration. In a crash loop, each short run would restart
+# the wait. So the second part finds a target that keeps coming and going while none responds for half of the time. That leaves
+# out a single outage that is over, a young pod, and a CronJob.
 - alert: QuorateMetricsAbsent
-  {{- if .isPlain }}
   expr: |-
-    max by ({{ .scope }}, service) (up{{ .pods }}) == 0
-  {{- else if .isInjected }}
-  expr: |-
-    max by (namespace, workload) (label_replace(up{{ .pods }}, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")) == 0
-  {{- else }}
-  expr: |-
-    absent({{ ternary "quorate_set_size" "quorate_is_leader" .hasSets }}{{ .pods }})
-  {{- end }}
+    {{- if .isPlain }}
+    {{- include "quorate-sidecar.unresponsiveServices" (dict "up" (print "up" .podsWith) "by" (print .scope ", service") "labelled" "%s") | nindent 4 }}
+    {{- else if .isInjected }}
+    {{- $withWorkload := `label_replace(%s, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")` }}
+    (
+      {{- include "quorate-sidecar.unresponsiveServices" (dict "up" (print "up" .joinedWith) "by" (print .scope ", workload") "labelled" $withWorkload) | nindent 6 }}
+    ) and on (namespace) up{{ .pods }}
+    {{- else }}
+    {{- $up := print "quorate:candidate_up" $local }}
+    {{- /* The recorded series has only one sample per evaluation, which would overrate a few failed scrapes. */}}
+    {{- $responses := printf "max by (%s) (count_over_time(%s%s[15m:15s]))" $target $metric .joined }}
+    {{- $share := printf "%s / on (%s) group_right () count_over_time(%s}[15m:15s])" $responses $target $up }}
+    {{- include "quorate-sidecar.unresponsiveServices" (dict "up" (print $up ",") "by" "cluster, election" "labelled" "%s" "share" $share) | nindent 4 }}
+    or on () absent({{ $metric }}{{ .pods }})
+    {{- end }}
   for: 5m
   labels: {severity: critical{{ with .namespace }}, namespace: {{ quote . }}{{ end }}}
   annotations:
-    summary: No candidate is scraped.
+    summary: The candidates are down, in a crash loop, or not scraped.
     description: >-
       {{- if .isPlain }}
-      No candidate of {{`{{ $labels.namespace }}`}}/{{`{{ $labels.service }}`}} can be scraped, so no other alert can fire for it.
+      No candidate of {{`{{ $labels.namespace }}/{{ $labels.service }}`}}
       {{- else if .isInjected }}
-      No pod of {{`{{ $labels.namespace }}/{{ $labels.workload }}`}} can be scraped, so no other alert can fire for its election.
+      No pod of {{`{{ $labels.namespace }}/{{ $labels.workload }}`}}
       {{- else }}
-      There are no metrics of election {{`{{ $labels.election }}`}}, so no other alert of this group can fire.
-      {{- end }}
+      No candidate of election {{`{{ $labels.election }}`}}
+      {{- end }} responds to scrapes, or only briefly, as in a crash loop. The
+      work may have stopped without any other alert.
     runbook: docs/reference/alerts.md#quoratemetricsabsent
 {{- end }}
 
@@ -1718,7 +1809,7 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
     or
     max by ({{ .by }}) (
       sum without (voter) (quorate_voter_up{{ .pods }} offset 1m) - quorate_quorum{{ .joined }} offset 1m
-    ) < 0 and on ({{ .by }}) ALERTS{alertname="QuorateQuorumLost",alertstate="firing"}
+    ) < 0 and on ({{ .alertScope }}, election) ALERTS{alertname="QuorateQuorumLost",alertstate="firing"}
   for: 30s
   labels:
     severity: critical

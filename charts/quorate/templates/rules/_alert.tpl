@@ -4,7 +4,9 @@
   joined, namedJoined    the same without a list of namespaces, for an operand that is matched by `namespace` with one that has the
                          list, as after `and` or `unless`. Each copy of the list counts towards the 256 KiB of `kubectl apply`
   podsWith, …With        each of these, open for further matchers: `up{{ .podsWith }}pod="a"}`
-  scope, by              the labels that tell apart namespaces, and elections
+  scope, by, byCandidate the labels that tell apart namespaces, elections, and candidates, which two jobs may scrape
+  cluster                `cluster, ` for the start of another list of labels; empty in the plain rule file
+  alertScope             `scope`, for a join with ALERTS
   threshold, window      from the values, or the defaults; the window also as `seconds` and `windowInWords`
   failover               a wait that outlasts an ordinary failover; also as `failoverSeconds`
   own, userLabels        the alert's values, and the labels that the values give it
@@ -70,9 +72,11 @@
 {{- $window := coalesce .own.window .alert.window "0s" -}}
 {{- $number := regexFind "[0-9]+" $window -}}
 {{- $unit := get (dict "s" "second" "m" "minute" "h" "hour") (trimPrefix $number $window) -}}
-{{- $scope := ternary "job, namespace" "namespace" .group.isPlain -}}
+{{- $scope := ternary "job, namespace" "cluster, namespace" .group.isPlain -}}
+{{- $overridesCluster := and (not .group.isPlain) (hasKey $userLabels "cluster") -}}
 {{- $context := merge (dict
-      "scope" $scope "by" (print $scope ", election")
+      "scope" $scope "by" (print $scope ", election") "byCandidate" (print $scope ", election, pod, instance")
+      "cluster" (ternary "" "cluster, " .group.isPlain) "alertScope" (ternary "namespace" $scope $overridesCluster)
       "threshold" (default .alert.threshold .own.threshold)
       "window" $window "seconds" (div (include "quorate.milliseconds" $window) 1000)
       "windowInWords" (printf "%s %s%s" $number $unit (eq $number "1" | ternary "" "s"))
@@ -88,6 +92,8 @@
   {{- $labels := default dict $rule.labels -}}
   {{- if $rule.alert -}}
     {{- $labels = mergeOverwrite $labels $userLabels -}}
+    {{- /* Prometheus fails a rule if two of its alerts end up with the same labels. */ -}}
+    {{- if $overridesCluster }}{{ $_ := set $rule "expr" (printf "max without (cluster) (\n%s\n)" (indent 2 $rule.expr)) }}{{ end -}}
     {{- /* These alerts sum up all namespaces, and go to that of the release. */ -}}
     {{- if and $.group.isInjected (has $.alert.about (list "voters" "capacity")) }}{{ $_ := set $labels "namespace" $.root.Release.Namespace }}{{ end -}}
     {{- with $.own.for -}}

@@ -5,9 +5,9 @@
 # This series exists while there has been a standby for 5m.
 - record: quorate:established_standby
   expr: |-
-    count_over_time((count by ({{ .by }}) (
+    count_over_time((count by ({{ .by }}) (group by ({{ .byCandidate }}) (
       quorate_set_size{{ .pods }} > 0 or quorate_is_leader{{ .named }}
-    ) > 1)[5m:1m]) >= 5
+    )) > 1)[5m:1m]) >= 5
 {{- end }}
 # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
 # stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
@@ -16,14 +16,14 @@
 - alert: QuorateNoStandby
   expr: |-
     min_over_time((
-      count by ({{ .by }}) (
+      count by ({{ .by }}) (group by ({{ .byCandidate }}) (
         (quorate_set_size{{ .pods }}
           or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .namedJoined }} == 0)
           unless quorate_set_able{{ .joined }} == 0
           unless quorate_set_size{{ .joined }} == 0
           unless ignoring (reason) quorate_inert{{ .joined }} == 1
           unless sum without (voter) (quorate_voter_up{{ .joined }}) < quorate_quorum{{ .joined }}
-      )
+      ))
       or max by ({{ .by }}) (
         quorate_set_leaderless{{ .pods }} == 0
           and quorate_set_size{{ .joined }} > 0 and quorate_paused{{ .joined }} == 0
@@ -59,7 +59,7 @@
     ) == 0
     and on ({{ .by }})
     max_over_time(quorate_set_able{{ .pods }}[6m]) > 0
-    and on ({{ .by }})
+    and on ({{ .alertScope }}, election)
     (
         max_over_time(count_over_time((max by ({{ .by }}) (quorate_other_cluster_candidates{{ .joined }}) > 0)[5m:1m])[1h:1m]) >= 5
       or

@@ -60,13 +60,14 @@
 - record: quorate:estimated_changes
   expr: |-
     changes(max by ({{ .by }}) (
-      quorate_term{{ .podsWith }}pod!~".+-[23][0-9]{7}-.{5}"} > 0
+      quorate_term{{ .podsWith }}pod!~{{ include "quorate.cronJobPods" . | quote }}} > 0
         unless ignoring (election, rank) quorate_churn_timestamp_seconds{{ .joinedWith }}shard="",rank="1"}
     )[{{ .window }}:15s])
     {{- if .hasSets }}
     or floor(
-      sum by ({{ .by }}) (increase(quorate_transitions_total{{ .podsWith }}reason=~"elected_released|elected_expired"}[{{ .window }}]))
-        / max by ({{ .by }}) (quorate_set_size{{ .joined }} > 0)
+      sum by ({{ .by }}) (max by ({{ .byCandidate }}, reason) (
+        increase(quorate_transitions_total{{ .podsWith }}reason=~"elected_released|elected_expired"}[{{ .window }}])
+      )) / max by ({{ .by }}) (quorate_set_size{{ .joined }} > 0)
     )
     {{- end }}
 {{- end }}

@@ -1,13 +1,16 @@
 {{/* Alerts that count rare events. _alert.tpl describes the context of these templates. */}}
 
-{{/* For each series of a `counter`, its events in the window, if it has any. The gauge `time` has the time of the last event. */}}
+{{/* For each candidate, the events of a `counter` in the window, if it has any. The gauge `time` has the time of the last event. */}}
 {{- define "quorate.eventsInWindow" -}}
-last_over_time({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
-  and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{{ .joined }}[{{ .window }}]) > time() - {{ .seconds }}
-  unless resets({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
-or increase({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
-or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .window }}]) > 0) < time() + 60)
-  unless {{ .time }}{{ .joined }} == {{ .time }}{{ .joined }} offset {{ .window }}
+max by ({{ .byCandidate }}, kind, voter) (
+  last_over_time({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
+    and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{{ .joined }}[{{ .window }}]) > time() - {{ .seconds }}
+    unless resets({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
+  or increase({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
+  or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .joined }}[{{ .window }}]) > 0) < time() + 60)
+    unless {{ .time }}{{ .joined }} == {{ .time }}{{ .joined }} offset {{ .window }}
+)
+{{- if ne .pods .joined }} and on (namespace) last_over_time({{ .counter }}{{ .pods }}[{{ .window }}]){{ end }}
 {{- end }}
 
 {{- define "quorate.rules.Overrun" }}
@@ -68,20 +71,20 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
 {{- $longer := printf "%ds" (add .seconds 9000) }}
 {{- /* With a configured severity, one rule reports every reset at once. */}}
 {{- $isGraded := not .userLabels.severity }}
-{{- $resets := print .podsWith `kind!="first"}` }}
+{{- $resets := dict "pods" (print .podsWith `kind!="first"}`) "joined" (print .joinedWith `kind!="first"}`) }}
 - record: quorate:epoch_resets
   expr: |-
     sum by ({{ .by }}, kind) (
-      {{- include "quorate.eventsInWindow" (merge (dict "counter" "quorate_epoch_resets_total" "time" "quorate_last_epoch_reset_timestamp_seconds" "pods" $resets) .) | nindent 6 }}
+      {{- include "quorate.eventsInWindow" (merge (dict "counter" "quorate_epoch_resets_total" "time" "quorate_last_epoch_reset_timestamp_seconds") $resets .) | nindent 6 }}
     )
 {{- if $isGraded }}
 # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
 - record: quorate:last_epoch_reset
   expr: |-
-    sum by ({{ .by }}, kind) (
+    sum by ({{ .by }}, kind) (max by ({{ .byCandidate }}, kind) (
       max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
       or last_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
-    ) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}
+    )) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}
 # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
 - record: quorate:epoch_reset_time
   expr: |-
@@ -102,14 +105,14 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
 # The third part keeps the result until the next reset, even if the work pauses or ends.
 - record: quorate:grown_term
   expr: |-
-    (
+    max by ({{ .by }}) (
       quorate:highest_term{{ .joined }} == max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}])
         and last_over_time(quorate:term_growth_time{{ .joined }}[{{ $longer }}]) + 90
           > last_over_time(quorate:epoch_reset_time{{ .joined }}[{{ $longer }}])
       or max by ({{ .by }}) (quorate_last_recovery_timestamp_seconds{{ .joined }} > time() - {{ .seconds }} > 0) + 5
         > max by ({{ .by }}) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joined }}[{{ .window }}]))
       or quorate:grown_term{{ .joined }} offset 1ms unless quorate:epoch_reset_time{{ .joined }}
-    ) and ignoring (kind) quorate:epoch_resets{{ .pods }}
+    ) and on ({{ .by }}) quorate:epoch_resets{{ .pods }}
 # An epoch reset pages only if no leader follows, or its term has fallen.
 {{- end }}
 - alert: QuorateEpochReset

@@ -26,7 +26,7 @@
 {{- $release := dict "name" (printf "quorate.%s" $election) "selectors" $own "namespace" .Release.Namespace "isPlain" false
       "candidates" true "agents" $isAgent "hasNamed" (not $isSet) "hasSets" $isSet "replicas" $replicas
       "offByDefault" (get (dict "0" (list "MetricsAbsent" "NoStandby") "1" (list "NoStandby")) $replicas)
-      "voters" (dict "selectors" (list $own) "by" (list "namespace" "election")) -}}
+      "voters" (dict "selectors" (list $own) "by" (list "cluster" "namespace" "election")) -}}
 {{- $groups := list $release -}}
 
 {{- $labels := dict "quorate_dev_release" .Release.Name -}}
@@ -39,7 +39,7 @@
         "candidates" true "agents" true "hasNamed" true "hasSets" true "capacity" (include "quorate.bundledCapacity" . | int) -}}
   {{- /* Only one group has the alerts about the voters. */ -}}
   {{- if or (eq $coverage "true") (eq $replicas "0") $isShared (.Values.injector).enabled -}}
-    {{- $_ := set $injected "voters" (dict "selectors" (append $release.voters.selectors $selectors) "by" list) -}}
+    {{- $_ := set $injected "voters" (dict "selectors" (append $release.voters.selectors $selectors) "by" (list "cluster")) -}}
     {{- $_ := unset $release "voters" -}}
   {{- end -}}
   {{- $groups = append $groups $injected -}}

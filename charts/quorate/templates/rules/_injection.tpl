@@ -5,7 +5,7 @@
 # requests.
 - alert: QuorateVotersNearCapacity
   expr: |-
-    sum(max by (namespace, pod) (10 / quorate_ttl_seconds{{ .pods }})) / {{ .capacity }} > {{ .threshold }}
+    sum{{ if .cluster }} by (cluster) {{ end }}(max by ({{ .cluster }}namespace, pod) (10 / quorate_ttl_seconds{{ .pods }})) / {{ .capacity }} > {{ .threshold }}
   for: 30m
   labels: {severity: warning}
   annotations:
@@ -19,7 +19,7 @@
 # Each replica of the injector counts the same pods. The alert goes to the pods' namespace.
 - alert: QuoratePodWithoutCandidate
   expr: |-
-    max by (namespace, workload) (
+    max by ({{ .cluster }}namespace, workload) (
       label_replace(quorate_injector_pods_without_candidate{{ .injector.reports }}, "namespace", "$1", "pod_namespace", "(.*)")
     ) > 0
   for: 2m
@@ -37,17 +37,21 @@
 # because a firewall may keep Prometheus out. Deleted pods are not targets, so the third part remembers them for a day.
 - alert: QuorateInjectorDown
   expr: |-
-    group by (namespace) (
+    group by ({{ .cluster }}namespace) (
       kube_deployment_status_replicas_available{{ .injector.deployment }} == 0
       {{- if .injector.isReachable }}
-      or up{{ .injector.pods }} == 0 and on (namespace) (max_over_time(up{{ .injector.pods }}[1d]) == 1 or ALERTS{alertname="QuorateInjectorDown"})
+      or up{{ .injector.pods }} == 0 and on ({{ ternary "namespace" .alertScope .isPlain }}) (max_over_time(up{{ .injector.pods }}[1d]) == 1 or ALERTS{alertname="QuorateInjectorDown"})
       {{- if .injector.isMonitored }}
       or max_over_time(up{{ .injector.pods }}[1d]) == 1
       {{- end }}
       {{- end }}
-    ) unless on (namespace) (
+    ) unless on ({{ .cluster }}namespace) (
       up{{ .injector.pods }} == 1 or kube_deployment_status_replicas_available{{ .injector.deployment }} > 0
     )
+    {{- /* A monitor's relabelings may set `cluster`, which kube-state-metrics then lacks. */}}
+    {{- if .cluster }}
+    unless on (namespace) kube_deployment_status_replicas_available{{ trimSuffix "}" .injector.deployment }},cluster=""} > 0
+    {{- end }}
   for: 2m
   labels: {severity: critical}
   annotations:

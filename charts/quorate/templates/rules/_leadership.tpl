@@ -125,25 +125,56 @@
     runbook: docs/reference/alerts.md#quoraterevisionfailed
 {{- end }}
 
+{{/* The number of leaders for each value of the labels `by`, if there are too many. The optional `filter` narrows the candidates. */}}
+{{- define "quorate.excessLeaders" -}}
+{{- $filter := default "" .filter -}}
+count by ({{ .by }}) (
+    max by ({{ .byCandidate }}) (
+      timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .namedJoined }} == 1{{ $filter }}
+    )
+  > on ({{ .by }}) group_left ()
+    1 + max by ({{ .by }}) (
+      timestamp(quorate_leader_tenure_seconds{{ .namedJoined }}) - quorate_leader_tenure_seconds{{ .namedJoined }}
+        and quorate_is_leader{{ .namedJoined }} == 1
+    )
+) > 1
+or
+sum by ({{ .by }}) (max by ({{ .byCandidate }}) (
+  min_over_time(quorate_set_led{{ .pods }}[3m])
+    and quorate_set_led{{ .joined }} and quorate_set_led{{ .joined }} offset 3m{{ $filter }}
+)) > max by ({{ .by }}) (
+  quorate_set_size{{ .joined }} unless ignoring (election, kind) quorate_leases_held{{ $filter }}
+)
+{{- end }}
+
 {{- define "quorate.rules.SplitBrain" }}
+{{- if .cluster }}
+# Namesakes in two clusters are one election only if their candidates have seen another cluster. A split may hide that cluster,
+# so the alert remembers this series for six hours. The label `election` of a set's series differs from those of its elections.
+- record: quorate:spans_clusters
+  expr: |-
+    group by ({{ .by }}) (
+      {{- if and .hasNamed .hasSets }}
+      quorate_is_leader{{ .named }} and ignoring (election, state) quorate_other_cluster_candidates{{ .joined }} > 0 or
+      {{- end }}
+      quorate_other_cluster_candidates{{ .pods }} > 0
+    )
+{{- end }}
 # A handover between two scrapes shows two leaders. So the first part counts a leader only if it was scraped more than a
 # second after the newest leader took over, and trusts no candidate's clock. The second part finds a set that has had
 # more leaders than elections for 3m. Agents are left out there, because each agent may have different elections.
 - alert: QuorateSplitBrain
   expr: |-
-    count by ({{ .by }}) (
-        (timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .namedJoined }} == 1)
-      > on ({{ .by }}) group_left ()
-        1 + max by ({{ .by }}) (
-          timestamp(quorate_leader_tenure_seconds{{ .namedJoined }}) - quorate_leader_tenure_seconds{{ .namedJoined }}
-            and quorate_is_leader{{ .namedJoined }} == 1
-        )
-    ) > 1
+    {{- if .cluster }}
+    {{- $spanning := printf "on (%s) last_over_time(quorate:spans_clusters%s[6h])" .by .joined }}
+    (
+      {{- include "quorate.excessLeaders" . | nindent 6 }}
+    ) unless {{ $spanning }}
     or
-    sum by ({{ .by }}) (
-      min_over_time(quorate_set_led{{ .pods }}[3m])
-        and quorate_set_led{{ .joined }} and quorate_set_led{{ .joined }} offset 3m
-    ) > max by ({{ .by }}) (quorate_set_size{{ .joined }} unless ignoring (election, kind) quorate_leases_held)
+    {{- include "quorate.excessLeaders" (merge (dict "by" "namespace, election" "filter" (print " and " $spanning)) .) | nindent 4 }}
+    {{- else }}
+    {{- include "quorate.excessLeaders" . | nindent 4 }}
+    {{- end }}
   labels: {severity: critical}
   annotations:
     summary: More than one candidate leads.
@@ -151,32 +182,4 @@
       {{`{{ $value }}`}} leaders of {{ .election }} were seen at the same time, more than one per
       election.
     runbook: docs/reference/alerts.md#quoratesplitbrain
-{{- end }}
-
-{{- define "quorate.rules.MetricsAbsent" }}
-# A target that does not respond has only the labels of its scrape configuration.
-- alert: QuorateMetricsAbsent
-  {{- if .isPlain }}
-  expr: |-
-    max by ({{ .scope }}, service) (up{{ .pods }}) == 0
-  {{- else if .isInjected }}
-  expr: |-
-    max by (namespace, workload) (label_replace(up{{ .pods }}, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")) == 0
-  {{- else }}
-  expr: |-
-    absent({{ ternary "quorate_set_size" "quorate_is_leader" .hasSets }}{{ .pods }})
-  {{- end }}
-  for: 5m
-  labels: {severity: critical{{ with .namespace }}, namespace: {{ quote . }}{{ end }}}
-  annotations:
-    summary: No candidate is scraped.
-    description: >-
-      {{- if .isPlain }}
-      No candidate of {{`{{ $labels.namespace }}`}}/{{`{{ $labels.service }}`}} can be scraped, so no other alert can fire for it.
-      {{- else if .isInjected }}
-      No pod of {{`{{ $labels.namespace }}/{{ $labels.workload }}`}} can be scraped, so no other alert can fire for its election.
-      {{- else }}
-      There are no metrics of election {{`{{ $labels.election }}`}}, so no other alert of this group can fire.
-      {{- end }}
-    runbook: docs/reference/alerts.md#quoratemetricsabsent
 {{- end }}

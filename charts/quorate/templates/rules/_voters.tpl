@@ -11,7 +11,7 @@
     or
     max by ({{ .by }}) (
       sum without (voter) (quorate_voter_up{{ .pods }} offset 1m) - quorate_quorum{{ .joined }} offset 1m
-    ) < 0 and on ({{ .by }}) ALERTS{alertname="QuorateQuorumLost",alertstate="firing"}
+    ) < 0 and on ({{ .alertScope }}, election) ALERTS{alertname="QuorateQuorumLost",alertstate="firing"}
   for: 30s
   labels:
     severity: critical

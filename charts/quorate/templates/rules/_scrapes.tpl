@@ -1,0 +1,73 @@
+{{/* The alert about candidates that do not respond to scrapes. _alert.tpl describes the context of these templates. */}}
+
+{{/* The services whose targets are all down, or in a crash loop. Takes `up`, a selector that is open for further matchers, the labels
+`by` that name a service, and a format `labelled` that gives these labels to a target. `share` may replace the average of `up`. */}}
+{{- define "quorate.unresponsiveServices" -}}
+{{- $up := print (trimSuffix "," .up) "}" -}}
+{{- $restarting := printf `changes(%s[15m]) > 2 and %s and %spod!~%q} offset 10m` $up $up .up (include "quorate.cronJobPods" .) -}}
+{{- $share := default (printf "avg_over_time(%s[15m])" $up) .share -}}
+{{- $responding := printf "%s >= 0.5 and %s" $share $up -}}
+max by ({{ .by }}) ({{ printf .labelled $up }}) == 0
+or 0 * group by ({{ .by }}) (
+  {{ printf .labelled $restarting }}
+) unless on ({{ .by }}) (
+  {{ printf .labelled $responding }}
+)
+{{- end }}
+
+{{/* Matches the names of a CronJob's pods, which contain the minutes since 1970. */}}
+{{- define "quorate.cronJobPods" -}}
+.+-[23][0-9]{7}-.{5}
+{{- end }}
+
+{{- define "quorate.rules.MetricsAbsent" }}
+{{- $metric := ternary "quorate_set_size" "quorate_is_leader" .hasSets }}
+{{- $target := "cluster, election, pod, instance" }}
+{{- $local := printf "%snamespace=%q" .joinedWith (default "" .namespace) }}
+{{- if .namespace }}
+# `up` for a release's own pods, whose targets do not name their election. A pod that has responded stays with 0 while its
+# scrapes fail, and while no cluster has a candidate, so that the alert keeps its label `cluster`.
+- record: quorate:candidate_up
+  expr: |-
+    max by ({{ $target }}) (
+      {{ $metric }}{{ .pods }} >= bool 0
+      or 0 * quorate:candidate_up{{ $local }}} and on (cluster, pod, instance) up{namespace={{ quote .namespace }}} == 0
+      or 0 * quorate:candidate_up{{ $local }}} unless on () {{ $metric }}{{ .pods }}
+    )
+  labels: {namespace: {{ quote .namespace }}}
+{{- end }}
+# A target that does not respond has only the labels of its scrape configuration. In a crash loop, each short run would restart
+# the wait. So the second part finds a target that keeps coming and going while none responds for half of the time. That leaves
+# out a single outage that is over, a young pod, and a CronJob.
+- alert: QuorateMetricsAbsent
+  expr: |-
+    {{- if .isPlain }}
+    {{- include "quorate.unresponsiveServices" (dict "up" (print "up" .podsWith) "by" (print .scope ", service") "labelled" "%s") | nindent 4 }}
+    {{- else if .isInjected }}
+    {{- $withWorkload := `label_replace(%s, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")` }}
+    (
+      {{- include "quorate.unresponsiveServices" (dict "up" (print "up" .joinedWith) "by" (print .scope ", workload") "labelled" $withWorkload) | nindent 6 }}
+    ) and on (namespace) up{{ .pods }}
+    {{- else }}
+    {{- $up := print "quorate:candidate_up" $local }}
+    {{- /* The recorded series has only one sample per evaluation, which would overrate a few failed scrapes. */}}
+    {{- $responses := printf "max by (%s) (count_over_time(%s%s[15m:15s]))" $target $metric .joined }}
+    {{- $share := printf "%s / on (%s) group_right () count_over_time(%s}[15m:15s])" $responses $target $up }}
+    {{- include "quorate.unresponsiveServices" (dict "up" (print $up ",") "by" "cluster, election" "labelled" "%s" "share" $share) | nindent 4 }}
+    or on () absent({{ $metric }}{{ .pods }})
+    {{- end }}
+  for: 5m
+  labels: {severity: critical{{ with .namespace }}, namespace: {{ quote . }}{{ end }}}
+  annotations:
+    summary: The candidates are down, in a crash loop, or not scraped.
+    description: >-
+      {{- if .isPlain }}
+      No candidate of {{`{{ $labels.namespace }}/{{ $labels.service }}`}}
+      {{- else if .isInjected }}
+      No pod of {{`{{ $labels.namespace }}/{{ $labels.workload }}`}}
+      {{- else }}
+      No candidate of election {{`{{ $labels.election }}`}}
+      {{- end }} responds to scrapes, or only briefly, as in a crash loop. The
+      work may have stopped without any other alert.
+    runbook: docs/reference/alerts.md#quoratemetricsabsent
+{{- end }}
