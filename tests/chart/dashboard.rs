@@ -87,7 +87,9 @@ fn dashboard_follows_provisioning_conventions() {
             assert_eq!(target["datasource"]["uid"], "${datasource}", "{title}");
             let expression = target["expr"].as_str().unwrap();
             assert!(expression.contains("$namespace"), "{title}");
-            let ranges = expression.matches('[').count();
+            // An election spans clusters for as long as in `QuorateSplitBrain`.
+            let ranges =
+                expression.matches('[').count() - expression.matches("quorate:spans_clusters").count();
             assert_eq!(
                 ranges,
                 expression.matches("[$__rate_interval]").count(),
@@ -163,4 +165,95 @@ fn table_has_one_row_per_election() {
     assert_eq!(checks.len(), 5);
     let cases = json!({"tests": [{"interval": "1m", "input_series": input, "promql_expr_test": checks}]});
     assert_cases(&cases.to_string(), &json!({"groups": []}));
+}
+
+/// The series of a candidate of `billing`, as two jobs scrape it.
+fn scraped_twice(place: &str, pod: &str, leads: bool, sees_leader: bool) -> Vec<Value> {
+    let leads = u8::from(leads);
+    let sees_leader = u8::from(sees_leader);
+    let samples = [
+        ("set_size", "", 1),
+        ("set_led", "", leads),
+        ("set_leaderless", "", 1 - sees_leader),
+        ("paused", "", 0),
+        ("term", "", 7 * sees_leader),
+        ("validity_remaining_seconds", "", 8 * leads),
+        ("work_state", r#"state="starting","#, leads),
+        ("revision_failed", "", 1 - sees_leader),
+        ("quorum", "", 2),
+        ("voter_up", r#"voter="a","#, 1),
+        ("voter_up", r#"voter="b","#, sees_leader),
+        ("voter_up", r#"voter="c","#, sees_leader),
+    ];
+    let scrape = |job| {
+        samples.map(|(name, own, value)| {
+            let series =
+                format!(r#"quorate_{name}{{{own}{place},election="billing",pod="{pod}",job="{job}"}}"#);
+            json!({"series": series, "values": format!("{value}x2")})
+        })
+    };
+    ["monitor", "annotations"].map(scrape).concat()
+}
+
+/// Expects a value for each set of labels from a query of the first panel with this title.
+fn panel_check(title: &str, query: usize, expected: &[(&str, i32)]) -> Value {
+    let dashboard = dashboard();
+    let panel = panels(&dashboard).into_iter().find(|panel| panel["title"] == title).unwrap();
+    let query = panel["targets"][query]["expr"].as_str().unwrap();
+    let sample = |(labels, value): &(&str, i32)| json!({"labels": format!(r#"{{{labels},election="billing"}}"#), "value": value});
+    json!({
+        "expr": query.replace("$namespace", ".*").replace("$election", ".*"),
+        "eval_time": "1m",
+        "exp_samples": expected.iter().map(sample).collect::<Vec<_>>(),
+    })
+}
+
+fn assert_panels(input: &[Vec<Value>], checks: &[Value]) {
+    let case = json!({"interval": "1m", "input_series": input.concat(), "promql_expr_test": checks});
+    assert_cases(&json!({"tests": [case]}).to_string(), &json!({"groups": []}));
+}
+
+const EAST: &str = r#"cluster="east",namespace="n""#;
+const WEST: &str = r#"cluster="west",namespace="n""#;
+
+#[test]
+fn overview_separates_twins_and_counts_each_candidate_once() {
+    for (down, healthy) in [(r#"namespace="production""#, r#"namespace="staging""#), (EAST, WEST)] {
+        let input = [
+            scraped_twice(down, "a", false, false),
+            scraped_twice(healthy, "a", true, true),
+            scraped_twice(healthy, "b", false, true),
+        ];
+        let leader = &format!(r#"{healthy},pod="a""#);
+        let checks = [
+            panel_check("Leaders", 0, &[(down, 0), (healthy, 1)]),
+            panel_check("Leader", 0, &[(leader, 1)]),
+            panel_check("Work not ready", 0, &[(down, 0), (healthy, 1)]),
+            panel_check("Failed revision", 0, &[(down, 1), (healthy, 0)]),
+            panel_check("Term", 0, &[(down, 0), (healthy, 7)]),
+            panel_check("Validity left", 0, &[(down, 0), (healthy, 8)]),
+            panel_check("Voters to spare", 0, &[(down, -1), (healthy, 1)]),
+            // The columns "Leads" and "Candidates".
+            panel_check("All elections", 0, &[(down, 0), (leader, 1)]),
+            panel_check("All elections", 3, &[(down, 1), (leader, 2)]),
+        ];
+        assert_panels(&input, &checks);
+    }
+}
+
+#[test]
+fn overview_shows_passive_cluster_as_healthy() {
+    assert_panels(
+        &[scraped_twice(EAST, "a", true, true), scraped_twice(WEST, "a", false, true)],
+        &[panel_check("Leaders", 0, &[(EAST, 1), (WEST, 1)]), panel_check("Validity left", 0, &[(EAST, 8)])],
+    );
+}
+
+#[test]
+fn overview_shows_two_leaders_of_election_that_spans_clusters() {
+    let input = [EAST, WEST].map(|place| {
+        let spans = format!(r#"quorate:spans_clusters{{{place},election="billing"}}"#);
+        [scraped_twice(place, "a", true, true), vec![json!({"series": spans, "values": "1 stale"})]].concat()
+    });
+    assert_panels(&input, &[panel_check("Leaders", 0, &[(EAST, 1), (WEST, 1), (r#"namespace="n""#, 2)])]);
 }
