@@ -1,26 +1,27 @@
 //! The table "Which alert fires when" of docs/reference/alert-coverage.md. A cell is one situation in one run
 //! mode. For each cell, real processes with real voters go through the situation. Their scrapes are laid out on a
-//! timeline, on which promtool runs the rules for hosts and those of the charts.
+//! timeline, on which promtool runs the rules for hosts and those of the charts. The way of scraping must not change
+//! the result.
 
+mod monitoring;
+mod paging;
+mod random_hour;
+mod replay;
 mod service;
 mod stories;
 mod timeline;
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
-use std::{fs, iter, thread};
+use std::{iter, thread};
 
 use quorate_testkit::manual::page;
-use quorate_testkit::process::outcome;
-use serde_json::{Value, json};
+use quorate_testkit::{last_release, released_program};
 
-use self::service::{RunMode, Setup};
-use self::timeline::{TargetLabels, Timeline};
-use super::alerts::{rule_spec, series};
-use super::harness::{object, objects, repo_root, tool};
-use super::hosts;
-use super::sidecar::ParentChart;
+use self::monitoring::{Monitoring, Platform, TWIN, Variation};
+use self::replay::{FiredAlert, replay};
+use self::service::{Released, RunMode, Setup};
+use self::timeline::Timeline;
 
 /// How many cells run at a time. Most of them wait for a lease to expire.
 const PARALLEL_CELLS: usize = 10;
@@ -39,9 +40,13 @@ const ROLLOUTS: [&str; 2] = ["You deploy twice, and restart everything.", "Kuber
 struct Cell {
     situation: String,
     mode: RunMode,
-    /// Each alert, and the minutes within which it fires.
-    alerts: Vec<(String, usize)>,
-    may_count_rollout: bool,
+    alerts: Vec<ExpectedAlert>,
+}
+
+struct ExpectedAlert {
+    name: String,
+    is_critical: bool,
+    within_minutes: usize,
 }
 
 fn cells() -> Vec<Cell> {
@@ -57,10 +62,10 @@ fn cells() -> Vec<Cell> {
         assert_eq!(row.len(), 3, "{row:?}");
         for mode in run_modes(row[1]) {
             let alerts = row[2].split(", ").filter(|part| *part != "none").map(alert).collect();
-            cells.push(Cell { situation: row[0].to_owned(), mode, alerts, may_count_rollout: false });
+            cells.push(Cell { situation: row[0].to_owned(), mode, alerts });
         }
     }
-    assert!(cells.len() >= 82, "the table has lost a situation or a run mode: {} cells", cells.len());
+    assert!(cells.len() >= 88, "the table has lost a situation or a run mode: {} cells", cells.len());
     cells
 }
 
@@ -71,130 +76,131 @@ fn run_modes(text: &str) -> Vec<RunMode> {
     text.split(", ").map(|name| RUN_MODES.iter().find(|(known, _)| *known == name).unwrap().1).collect()
 }
 
-fn alert(text: &str) -> (String, usize) {
+/// Parses an alert of the table, which is bold if it is critical.
+fn alert(text: &str) -> ExpectedAlert {
     let (name, minutes) = text.strip_suffix(" min").unwrap().split_once(" within ").unwrap();
-    (format!("Quorate{}", name.trim_matches('`')), minutes.parse().unwrap())
-}
-
-/// The rules that watch each run mode in Kubernetes. The charts do not offer `exec --limit`.
-fn chart_rules() -> Vec<(RunMode, TargetLabels, Value)> {
-    let own = "--set=election=orders,prometheusRule.injected=true";
-    let agent = ["--set=quorate.mode=agent,quorate.health.command=,monitoring=true"];
-    let sidecar = objects(&ParentChart::new("helm-4").rendered("helm-4", &agent));
-    let injected = rule_spec(&["--set=replicas=0,prometheusRule.injected=auto"]);
-    vec![
-        (RunMode::Run, TargetLabels::Release, rule_spec(&[own])),
-        (RunMode::Exec, TargetLabels::Injected, injected.clone()),
-        (RunMode::Agent, TargetLabels::Injected, injected),
-        (RunMode::Set, TargetLabels::Release, rule_spec(&[own, r#"--set-json=elections=["work-{0..1}"]"#])),
-        (RunMode::Agent, TargetLabels::Release, object(&sidecar, "PrometheusRule", "")["spec"].clone()),
-    ]
-}
-
-/// Leaves out the rules that select none of these series, because promtool takes almost as long for them as for the others.
-fn applicable(rules: &Value, input: &Value) -> Value {
-    const MATCHERS: [&str; 3] =
-        [r#"quorate_dev_release="release""#, r#"election="l""#, r#"election="orders""#];
-    let input: String = input.as_array().unwrap().iter().filter_map(|one| one["series"].as_str()).collect();
-    // A rule with several of these needs only one.
-    let has_any = |needed: Vec<&str>| needed.is_empty() || needed.iter().any(|one| input.contains(one));
-    let is_applicable = |rule: &Value| {
-        let expression = rule["expr"].as_str().unwrap();
-        has_any(MATCHERS.into_iter().filter(|matcher| expression.contains(matcher)).collect())
-    };
-    let mut rules = rules.clone();
-    for group in rules["groups"].as_array_mut().unwrap() {
-        group["rules"].as_array_mut().unwrap().retain(is_applicable);
+    ExpectedAlert {
+        name: format!("Quorate{}", name.trim_matches(['`', '*'])),
+        is_critical: name.starts_with("**"),
+        within_minutes: minutes.parse().unwrap(),
     }
-    rules
 }
 
-/// Each alert of the cell fires in time, once, and until the end. No other alert fires at any time.
-/// Churn, a missing leader and a missing standby may fire for each election of a set.
-fn checks(cell: &Cell, timeline: &Timeline) -> Vec<Value> {
-    let check = |expression: &str, minute: usize, names: &[&str]| {
-        let sample = |name| json!({"labels": format!(r#"{{alertname="{name}"}}"#), "value": 1});
-        let named = format!(r#"label_replace({expression}, "name", "$1", "election", "(.*)")"#);
-        let by_set = format!(r#"label_replace({named}, "election", "$1", "election_set", "(.+)")"#);
-        let merged = format!(
-            r#"label_replace({by_set}, "election", "", "alertname", "Quorate(LeaseChurn|NoStandby)")"#
-        );
-        json!({
-            "expr": format!("count by (alertname) (group without (shard, name, election_set) ({merged}))"),
-            "eval_time": format!("{minute}m"),
-            "exp_samples": names.iter().map(sample).collect::<Vec<_>>(),
-        })
+/// What an alert is about. Churn, a missing leader and a missing standby may fire for each election of a set.
+fn subject(alert: &FiredAlert) -> BTreeMap<String, String> {
+    let mut labels = alert.labels.clone();
+    labels.remove("shard");
+    if let Some(set) = labels.remove("election_set") {
+        labels.insert("election".to_owned(), set);
+    }
+    if ["QuorateLeaseChurn", "QuorateNoStandby"].contains(&alert.name()) {
+        labels.remove("election");
+    }
+    labels
+}
+
+/// Whether each alert of the cell fires in time, once, and at the end. No other alert fires, and none for a twin.
+fn is_as_documented(cell: &Cell, timeline: &Timeline, variation: Variation, fired: &[FiredAlert]) -> bool {
+    let is_expected = |alert: &FiredAlert| {
+        cell.alerts.iter().any(|one| one.name == alert.name() && one.is_critical == alert.is_critical())
+            && alert.minutes.iter().all(|minute| *minute > timeline.quiet_minutes)
+            && alert.labels.values().all(|value| value != TWIN)
     };
-    let allowed = if cell.may_count_rollout { "QuorateLeaseChurn" } else { "" };
-    let all = format!(r#"ALERTS{{alertstate="firing",alertname!="{allowed}"}}"#);
-    let ever = &format!("count_over_time({all}[1h])");
-    let names: Vec<_> = cell.alerts.iter().map(|(name, _)| name.as_str()).collect();
-    let in_time = cell.alerts.iter().map(|(name, minutes)| {
-        let firing = format!(r#"ALERTS{{alertstate="firing",alertname="{name}"}}"#);
-        check(&firing, timeline.quiet_minutes + minutes, &[name])
-    });
-    let whole = [
-        check(ever, timeline.quiet_minutes, &[]),
-        check(ever, timeline.minutes(), &names),
-        check(&all, timeline.minutes(), &names),
-    ];
-    in_time.chain(whole).collect()
+    if variation == Variation::SlowScrapes {
+        let is_outage = cell.alerts.iter().any(|alert| alert.is_critical);
+        // Slow scrapes may miss all runs of a crash loop.
+        let is_unseen_outage = |alert: &FiredAlert| is_outage && alert.name() == "QuorateMetricsAbsent";
+        return fired
+            .iter()
+            .all(|alert| !alert.is_critical() || is_expected(alert) || is_unseen_outage(alert));
+    }
+
+    let has_fired = |expected: &ExpectedAlert| {
+        let alerts = || fired.iter().filter(|alert| alert.name() == expected.name);
+        let fires_at = |minute| alerts().any(|alert| alert.minutes.contains(&minute));
+        alerts().map(subject).collect::<BTreeSet<_>>().len() == 1
+            && fires_at(timeline.quiet_minutes + expected.within_minutes)
+            && fires_at(timeline.minutes())
+    };
+    fired.iter().all(is_expected) && cell.alerts.iter().all(has_fired)
 }
 
-fn evaluate(cell: &Cell, timeline: &Timeline, place: TargetLabels, rules: &Value) -> Result<String, String> {
-    let mut names = series(&rules.to_string().replace("\\n", " "));
-    // On a busy machine renewals are slow, and the alerts about that would rightly fire.
-    names.retain(|name| !name.starts_with("quorate_renew_"));
-    let input = timeline.input(place, &names);
-    let rules = applicable(rules, &input);
-    let case = json!({"interval": "15s", "input_series": input, "promql_expr_test": checks(cell, timeline)});
-    let cases = json!({"rule_files": ["rules.yaml"], "evaluation_interval": "1m", "tests": [case]});
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("rules.yaml"), rules.to_string()).unwrap();
-    fs::write(folder.path().join("cases.yaml"), cases.to_string()).unwrap();
-    let mut promtool = tool("promtool");
-    promtool.args(["test", "rules", "cases.yaml"]).current_dir(folder.path()).env("GOMAXPROCS", "1");
-    outcome(promtool.output().unwrap())
-}
-
+/// Each cell runs on all platforms. Its one variation and that variation's platform rotate through the table.
 #[test]
 fn alert_coverage_table_matches_real_metrics() {
-    assert_table(None);
+    assert_table(None, |index| {
+        let platform = Platform::ALL[index % Platform::ALL.len()];
+        let variation = platform.variations().into_iter().cycle().nth(index).unwrap();
+        Platform::ALL.map(Monitoring::plain).into_iter().chain([Monitoring { platform, variation }]).collect()
+    });
 }
 
 #[test]
 #[ignore = "takes long"]
-fn alert_coverage_table_holds_for_processes_of_0_4_0() {
-    let built = Command::new(repo_root().join("scripts/released.sh")).arg("0.4.0").output().unwrap();
-    if built.status.code() == Some(3) {
-        quorate_testkit::not_tested(&format!("upgrades: {}", String::from_utf8_lossy(&built.stderr)));
-        return;
-    }
-    let program = PathBuf::from(outcome(built).unwrap().trim_end());
-    assert_table(Some(Box::leak(program.into_boxed_path())));
+fn alert_coverage_table_holds_for_all_variations_in_full_run() {
+    let varied = |platform: Platform| {
+        platform.variations().into_iter().map(move |variation| Monitoring { platform, variation })
+    };
+    assert_table(None, |_| Platform::ALL.into_iter().flat_map(varied).collect());
 }
 
-fn assert_table(released: Option<&'static Path>) {
-    let mut rules = chart_rules();
-    rules.extend(RUN_MODES.map(|(_, mode)| (mode, TargetLabels::Hosts, hosts::rules())));
-    let errors = |mut cell: Cell| {
-        cell.may_count_rollout = released.is_some() && ROLLOUTS.contains(&cell.situation.as_str());
+/// The rules estimate the churn of 0.4.0 and earlier releases.
+#[test]
+#[ignore = "takes long"]
+fn alert_coverage_table_holds_for_released_programs_in_full_run() {
+    for (version, is_before_0_5) in [(last_release(), false), ("0.4.0", true)] {
+        let Some(program) = released_program(version) else { return };
+        let released = Released { program: Box::leak(program.into_boxed_path()), is_before_0_5 };
+        assert_table(Some(released), |_| Platform::ALL.map(Monitoring::plain).to_vec());
+    }
+}
+
+/// Records each cell once, and replays it in the set-ups that `monitorings` returns for its index.
+fn assert_table(released: Option<Released>, monitorings: impl Fn(usize) -> Vec<Monitoring> + Sync) {
+    let is_before_0_5 = released.is_some_and(|released| released.is_before_0_5);
+    let mut cells = cells();
+    cells.retain(|cell| !(is_before_0_5 && cell.situation == stories::SURVIVED_RESTART));
+
+    assert_no_errors(PARALLEL_CELLS, cells.into_iter().enumerate(), |(index, cell)| {
         let timeline = stories::play(&cell.situation, Setup { mode: cell.mode, released });
-        let errors =
-            rules.iter().filter(|(mode, ..)| *mode == cell.mode).filter_map(|(mode, place, rules)| {
-                let error = evaluate(&cell, &timeline, *place, rules).err()?;
-                Some(format!("{} ({mode:?}, {place:?}): {error}", cell.situation))
-            });
-        errors.collect::<String>()
-    };
-    let queue = Mutex::new(cells().into_iter());
-    let lane = || iter::from_fn(|| queue.lock().unwrap().next()).map(errors).collect::<String>();
-    thread::scope(|scope| {
-        let lanes: Vec<_> = (0..PARALLEL_CELLS).map(|_| scope.spawn(lane)).collect();
-        let report = |lane: thread::ScopedJoinHandle<'_, String>| {
-            lane.join().unwrap_or_else(|_| "A situation did not come about: see above.\n".to_owned())
+        let error = |monitoring: Monitoring| {
+            let mut fired = replay(&timeline, monitoring, monitoring.platform.rules(cell.mode)?);
+            if is_before_0_5 && ROLLOUTS.contains(&cell.situation.as_str()) {
+                fired.retain(|alert| alert.name() != "QuorateLeaseChurn");
+            }
+            // These rules expect the replicas of the chart's Deployment. Those of the library chart would not.
+            if cell.situation == stories::CRON_JOB && monitoring.platform == Platform::Release {
+                fired.retain(|alert| alert.name() != "QuorateNoStandby");
+            }
+            let is_right = is_as_documented(&cell, &timeline, monitoring.variation, &fired);
+            (!is_right).then(|| format!("{} ({:?}, {monitoring:?}): {fired:?}", cell.situation, cell.mode))
         };
-        let wrong: String = lanes.into_iter().map(report).collect();
-        assert!(wrong.is_empty(), "{wrong}");
+        monitorings(index).into_iter().filter_map(error).collect()
     });
+}
+
+/// Checks all cases on several threads, and reports all their errors together.
+fn assert_no_errors<T>(
+    threads: usize,
+    cases: impl Iterator<Item = T> + Send,
+    check: impl Fn(T) -> Vec<String> + Sync,
+) {
+    let queue = Mutex::new(cases);
+    let errors = Mutex::new(Vec::new());
+    let lane = || {
+        for case in iter::from_fn(|| queue.lock().unwrap().next()) {
+            let found = check(case);
+            errors.lock().unwrap().extend(found);
+        }
+    };
+
+    thread::scope(|scope| {
+        for lane in (0..threads).map(|_| scope.spawn(lane)).collect::<Vec<_>>() {
+            if lane.join().is_err() {
+                errors.lock().unwrap().push("A case did not come about: see above.".to_owned());
+            }
+        }
+    });
+    let errors = errors.into_inner().unwrap();
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
 }

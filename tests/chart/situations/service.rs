@@ -4,6 +4,7 @@ use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::Stdio;
+use std::sync::Arc;
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
@@ -47,7 +48,14 @@ pub enum RunMode {
 pub struct Setup {
     pub mode: RunMode,
     /// The program of an earlier release, to run in place of the present one.
-    pub released: Option<&'static Path>,
+    pub released: Option<Released>,
+}
+
+#[derive(Clone, Copy)]
+pub struct Released {
+    pub program: &'static Path,
+    /// Such a candidate counts no churn, and loses its lease at a restart of its only voter.
+    pub is_before_0_5: bool,
 }
 
 struct Machine {
@@ -62,7 +70,7 @@ struct Machine {
 
 pub struct Service {
     pub mode: RunMode,
-    released: Option<&'static Path>,
+    released: Option<Released>,
     has_pods: bool,
     machines: [Machine; 2],
     /// The candidate of another service on the same voters.
@@ -87,15 +95,23 @@ impl RunMode {
 impl Service {
     /// Machine 0 leads.
     pub fn new(setup: Setup, ttl: Duration) -> Self {
-        Self::started(setup, ttl, false)
+        Self::started(setup, ttl, 3, false)
     }
 
     /// A service whose candidates are told their revision, as pods are.
     pub fn of_pods(setup: Setup, ttl: Duration) -> Self {
-        Self::started(setup, ttl, true)
+        Self::started(setup, ttl, 3, true)
     }
 
-    fn started(Setup { mode, released }: Setup, ttl: Duration, has_pods: bool) -> Self {
+    pub fn with_one_voter(setup: Setup, ttl: Duration) -> Self {
+        Self::started(setup, ttl, 1, false)
+    }
+
+    fn is_before_0_5(&self) -> bool {
+        self.released.is_some_and(|released| released.is_before_0_5)
+    }
+
+    fn started(Setup { mode, released }: Setup, ttl: Duration, voters: usize, has_pods: bool) -> Self {
         let machine = || Machine {
             program: None,
             process: None,
@@ -110,7 +126,7 @@ impl Service {
             machines: [machine(), machine()],
             neighbour: None,
             links: Vec::new(),
-            voters: Voters::warmed_up(3, ttl),
+            voters: Voters::warmed_up(voters, ttl),
             ttl,
             folder: tempfile::tempdir().unwrap(),
         };
@@ -150,7 +166,7 @@ impl Service {
         if self.has_pods {
             launch = launch.environment("POD_REVISION", &machine.revision.to_string());
         }
-        if let Some(program) = self.released {
+        if let Some(Released { program, .. }) = self.released {
             launch = launch.with_program(program);
         }
         machine.process = Some(launch.environment("QUORATE_METRICS_SET_NAME", "orders").start());
@@ -183,6 +199,11 @@ impl Service {
     pub fn start_next_revision(&mut self, index: usize) {
         self.machines[index].revision += 1;
         self.start(index);
+    }
+
+    /// Keeps a machine from campaigning for the rest of the test.
+    pub fn resign(&self, index: usize) {
+        self.machines[index].process.as_ref().unwrap().resign(&["--for=10m"]);
     }
 
     pub fn crash(&mut self, index: usize) {
@@ -239,7 +260,7 @@ impl Service {
 
     /// Whether a candidate has counted so many changes as churn, which takes a moment. Earlier releases count nothing.
     pub fn has_counted(&self, scrapes: &[&Scrape], changes: u32) -> bool {
-        self.released.is_some() || scrapes.iter().any(|scrape| scrape.has_churn(changes))
+        self.is_before_0_5() || scrapes.iter().any(|scrape| scrape.has_churn(changes))
     }
 
     /// Returns the targets once a condition holds for the running processes, in two scrapes in a row.
@@ -259,18 +280,25 @@ impl Service {
         });
         let (earlier, later) = found.unwrap();
         // An earlier installation may have the optional job for sets.
-        let job = if self.released.is_none() || matches!(self.mode, RunMode::Run | RunMode::Exec) {
+        let job = if !self.is_before_0_5() || matches!(self.mode, RunMode::Run | RunMode::Exec) {
             "quorate"
         } else {
             "quorate-sets"
         };
         let own = earlier.into_iter().zip(later).enumerate().map(|(machine, (earlier, later))| {
-            let scrapes = earlier.zip(later).map(Into::into);
-            Target { service: "orders", job, machine, revision: self.machines[machine].revision, scrapes }
+            let scrapes = earlier.zip(later).map(|pair| Arc::new(pair.into()));
+            Target {
+                service: "orders",
+                job,
+                machine,
+                revision: self.machines[machine].revision,
+                cron_run: None,
+                scrapes,
+            }
         });
         let neighbour = self.neighbour.iter().map(|process| {
-            let scrapes = Some([Scrape::of(process), Scrape::of(process)]);
-            Target { service: "reports", job: "quorate", machine: 0, revision: 0, scrapes }
+            let scrapes = Some(Arc::new([Scrape::of(process), Scrape::of(process)]));
+            Target { service: "reports", job: "quorate", machine: 0, revision: 0, cron_run: None, scrapes }
         });
         own.chain(neighbour).collect()
     }

@@ -1,10 +1,12 @@
 //! What happens in each row of the table.
 
+use std::fs;
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::TTL;
-use quorate_testkit::candidate::eventually;
+use quorate_testkit::candidate::{Launch, Voters, eventually};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::process::{quorate, stdout_of};
 
@@ -12,13 +14,17 @@ use super::service::{Service, Setup};
 use super::timeline::{Scrape, Target, Timeline};
 
 /// For rows that wait until a lease has expired. It is long enough for a machine that is busy with other tests.
-const SHORT_TTL: Duration = Duration::from_secs(4);
+pub const SHORT_TTL: Duration = Duration::from_secs(4);
 /// After so many minutes, the rules expect the standby and the program that they have seen.
 const WARM_UP_MINUTES: usize = 5;
+
+pub const CRON_JOB: &str = "A CronJob runs every minute.";
+pub const SURVIVED_RESTART: &str = "The only voter restarts, and the leader keeps its lease.";
 
 pub fn play(situation: &str, setup: Setup) -> Timeline {
     let story: fn(Setup) -> Timeline = match situation {
         "Everything works." => |setup| start_timeline(&Service::new(setup, TTL), 0),
+        CRON_JOB => cron_job,
         "The work is paused." => paused,
         "You deploy twice, and restart everything." => deployed_twice,
         "Kubernetes rolls out four times." => rolled_out_four_times,
@@ -34,6 +40,7 @@ pub fn play(situation: &str, setup: Setup) -> Timeline {
         "All candidates crash at each start." => crash_loop,
         "All candidates are down." => all_down,
         "One voter restarts." => voter_restarts,
+        SURVIVED_RESTART => only_voter_restarts,
         "One voter is down." => one_voter_down,
         "Two voters are down." => two_voters_down,
         _ => panic!("no story for the row {situation:?}"),
@@ -41,18 +48,18 @@ pub fn play(situation: &str, setup: Setup) -> Timeline {
     story(setup)
 }
 
-fn all_show(scrapes: &[&Scrape], series: &str, value: u64) -> bool {
+pub fn all_show(scrapes: &[&Scrape], series: &str, value: u64) -> bool {
     scrapes.iter().all(|scrape| scrape.sum(series) == value)
 }
 
-fn is_healthy(service: &Service, scrapes: &[&Scrape]) -> bool {
+pub fn is_healthy(service: &Service, scrapes: &[&Scrape]) -> bool {
     service.works(scrapes)
-        && all_show(scrapes, "voter_up{", 3)
+        && scrapes.iter().all(|scrape| scrape.sum("voter_up{") == scrape.sum("voters{"))
         && !scrapes.iter().any(|scrape| scrape.sum("set_able{") == 0)
 }
 
 /// Whether all candidates take part in their elections, and see no leader.
-fn is_leaderless(scrapes: &[&Scrape]) -> bool {
+pub fn is_leaderless(scrapes: &[&Scrape]) -> bool {
     all_show(scrapes, "observed_leader{", 0) && scrapes.iter().all(|scrape| scrape.sum("set_size{") > 0)
 }
 
@@ -71,6 +78,40 @@ fn replace(service: &mut Service, machine: usize, start: fn(&mut Service, usize)
     service.wait("the other one works", Service::works);
     start(service, machine);
     service.wait("the new one has joined", is_healthy)
+}
+
+/// Each pod takes three scrapes to start, and responds to one.
+fn cron_job(setup: Setup) -> Timeline {
+    let voters = Voters::warmed_up(3, TTL);
+    let folder = tempfile::tempdir().unwrap();
+    let run = |number: u32| {
+        let name = format!("run-{number}");
+        let done = folder.path().join(&name);
+        let work = ["sh", "-c", r#"until [ -e "$0" ]; do sleep 0.05; done"#, done.to_str().unwrap()];
+        let mut launch = Launch::exec(&name, voters.urls(), TTL, &["--on-exit=exit"], &work);
+        if let Some(released) = setup.released {
+            launch = launch.with_program(released.program);
+        }
+
+        let pod = launch.start();
+        eventually("the job runs", || {
+            let scrape = Scrape::of(&pod);
+            scrape.sum(r#"work_state{election="orders",state="ready"}"#) == 1 && scrape.sum("voter_up{") == 3
+        });
+        let scrapes = Some(Arc::new([Scrape::of(&pod), Scrape::of(&pod)]));
+        fs::write(done, "").unwrap();
+        assert_eq!(pod.wait_for_exit().0, Some(0));
+        Target { service: "orders", job: "quorate", machine: 0, revision: 0, cron_run: Some(number), scrapes }
+    };
+
+    let mut timeline = Timeline::new(0, vec![run(0)]);
+    timeline.watched_minutes = 18;
+    for minute in 0..18 {
+        let running = run(minute + 1);
+        timeline.push(60 * minute, vec![Target { scrapes: None, ..running }]);
+        timeline.push(60 * minute + 45, vec![running]);
+    }
+    timeline
 }
 
 fn paused(setup: Setup) -> Timeline {
@@ -247,6 +288,18 @@ fn voter_restarts(setup: Setup) -> Timeline {
         is_healthy(service, all) && all.iter().all(|one| has_noticed(one))
     };
     timeline.push(0, service.wait("both have noticed", is_noticed));
+    timeline
+}
+
+fn only_voter_restarts(setup: Setup) -> Timeline {
+    // A recovery has a twentieth of the TTL, also on a busy machine.
+    let mut service = Service::with_one_voter(setup, Duration::from_secs(40));
+    let mut timeline = start_timeline(&service, WARM_UP_MINUTES);
+    service.voters.servers[0].restart(RestartData::Empty).unwrap();
+    let has_recovered = |service: &Service, all: &[&Scrape]| {
+        is_healthy(service, all) && all.iter().all(|one| one.sum("recoveries_total{") >= one.sum("set_led{"))
+    };
+    timeline.push(0, service.wait("each lease is recovered", has_recovered));
     timeline
 }
 

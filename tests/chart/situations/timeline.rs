@@ -3,11 +3,14 @@
 //! A state is repeated until the next one. Only ages go on growing, and timestamps move to the time of their state.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use quorate_testkit::candidate::Agent;
 use serde_json::{Value, json};
 
-const SCRAPE_SECONDS: u32 = 15;
+use super::monitoring::Platform;
+
+pub const SCRAPE_SECONDS: u32 = 15;
 /// For how long the alerts are watched after a situation has begun: longer than `QuorateNoStandby` waits.
 const WATCHED_MINUTES: usize = 12;
 const AGE_METRICS: [&str; 3] =
@@ -15,32 +18,36 @@ const AGE_METRICS: [&str; 3] =
 /// The timestamp of what happened before the timeline: outside of every window.
 const LONG_AGO: f64 = -86_400.0;
 
-/// Which labels the targets have.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TargetLabels {
-    Hosts,
-    /// The pods of a chart.
-    Release,
-    /// Pods from `quorate inject`.
-    Injected,
+/// A job of Prometheus that scrapes all targets.
+pub struct ScrapeJob {
+    /// The labels that the job adds, each followed by a comma.
+    pub labels: String,
+    /// A multiple of [`SCRAPE_SECONDS`].
+    pub interval_seconds: u32,
+    /// Whether the job scrapes a twin of the service, which stays in the first state.
+    pub stays_healthy: bool,
 }
 
 /// The value of each series.
 pub struct Scrape(BTreeMap<String, f64>);
 
 /// A candidate that Prometheus knows.
+#[derive(Clone)]
 pub struct Target {
     pub service: &'static str,
     pub job: &'static str,
     pub machine: usize,
     pub revision: usize,
+    /// Which run of a `CronJob` the pod belongs to.
+    pub cron_run: Option<u32>,
     /// Two scrapes in a row, which show the ages that grow. `None` while it is down.
-    pub scrapes: Option<[Scrape; 2]>,
+    pub scrapes: Option<Arc<[Scrape; 2]>>,
 }
 
 pub struct Timeline {
     /// For how long the first state lasts. The situation begins just after the rules have run then.
     pub quiet_minutes: usize,
+    pub watched_minutes: usize,
     /// Each with the number of its first scrape.
     states: Vec<(u32, Vec<Target>)>,
 }
@@ -68,25 +75,9 @@ impl Scrape {
     }
 }
 
-impl Target {
-    fn labels(&self, place: TargetLabels) -> String {
-        let Self { service, job, machine, revision, .. } = self;
-        let pod = format!(r#"namespace="space",pod="{service}-5d4f6b7c8{revision}-x2k9{machine}""#);
-        match place {
-            TargetLabels::Hosts => {
-                format!(r#"namespace="space",job="{job}",service="{service}",pod="{service}-{machine}:9797""#)
-            }
-            TargetLabels::Release if *service == "orders" => pod,
-            TargetLabels::Release | TargetLabels::Injected => {
-                format!(r#"{pod},quorate_dev_release="release""#)
-            }
-        }
-    }
-}
-
 impl Timeline {
     pub fn new(quiet_minutes: usize, first: Vec<Target>) -> Self {
-        Self { quiet_minutes, states: vec![(0, first)] }
+        Self { quiet_minutes, watched_minutes: WATCHED_MINUTES, states: vec![(0, first)] }
     }
 
     /// Adds a state that is first scraped so long after the first scrape of the situation.
@@ -95,25 +86,27 @@ impl Timeline {
     }
 
     pub fn minutes(&self) -> usize {
-        self.quiet_minutes + WATCHED_MINUTES
+        self.quiet_minutes + self.watched_minutes
     }
 
     /// `up` and the series of these names, in promtool's notation.
-    pub fn input(&self, place: TargetLabels, names: &BTreeSet<String>) -> Value {
+    pub fn input(&self, platform: Platform, job: &ScrapeJob, names: &BTreeSet<String>) -> Vec<Value> {
+        let states = if job.stays_healthy { &self.states[..1] } else { &self.states };
         let end = scrapes_in(self.minutes()) + 1;
-        let ends = self.states.iter().skip(1).map(|(first, _)| *first).chain([end]);
+        let ends = states.iter().skip(1).map(|(first, _)| *first).chain([end]);
+
         let mut all = BTreeMap::<String, BTreeMap<u32, f64>>::new();
         let mut moved = BTreeMap::new();
-        for ((first, targets), end) in self.states.iter().zip(ends) {
+        for ((first, targets), end) in states.iter().zip(ends) {
             let begun = if *first == 0 { LONG_AGO } else { f64::from(first * SCRAPE_SECONDS - 1) };
             let mut hold = |series: String, value: f64, step: u32| {
                 let samples = (*first..end).map(|at| (at, value + f64::from((at - first) * step)));
                 all.entry(series).or_default().extend(samples);
             };
             for target in targets {
-                let labels = target.labels(place);
+                let labels = job.labels.clone() + &platform.target_labels(target);
                 hold(format!("up{{{labels}}}"), f64::from(u8::from(target.scrapes.is_some())), 0);
-                let Some([earlier, later]) = &target.scrapes else { continue };
+                let Some([earlier, later]) = target.scrapes.as_deref() else { continue };
                 for (series, &value) in &later.0 {
                     let Some((name, own)) = series.split_once('{').filter(|(name, _)| names.contains(*name))
                     else {
@@ -128,13 +121,14 @@ impl Timeline {
                 }
             }
         }
+
         // Counters and times of events that never happened would take most of promtool's time.
         all.retain(|series, samples| {
             let is_later_rank = series.contains("rank=") && !series.contains(r#"rank="1""#);
             !(series.contains("_total{") || is_later_rank) || samples.values().any(|value| *value > 0.0)
         });
         all.iter()
-            .map(|(series, samples)| json!({"series": series, "values": promtool_values(samples, end)}))
+            .map(|(series, samples)| json!({"series": series, "values": promtool_values(samples, job, end)}))
             .collect()
     }
 }
@@ -143,10 +137,12 @@ fn scrapes_in(minutes: usize) -> u32 {
     u32::try_from(minutes).unwrap() * 60 / SCRAPE_SECONDS
 }
 
-fn promtool_values(samples: &BTreeMap<u32, f64>, end: u32) -> String {
+fn promtool_values(samples: &BTreeMap<u32, f64>, job: &ScrapeJob, end: u32) -> String {
+    let stride = job.interval_seconds / SCRAPE_SECONDS;
     let word = |at: u32| match samples.get(&at) {
+        _ if !at.is_multiple_of(stride) => "_".to_owned(),
         Some(value) => value.to_string(),
-        None if at > 0 && samples.contains_key(&(at - 1)) => "stale".to_owned(),
+        None if at > 0 && samples.contains_key(&(at - stride)) => "stale".to_owned(),
         None => "_".to_owned(),
     };
     (0..end).map(word).collect::<Vec<_>>().join(" ")
