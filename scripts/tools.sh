@@ -106,26 +106,33 @@ fetch_conda() { # package=version, folder
     printf '%s\n' "$1" >"$2/installed"
 }
 
-# Says how to install Debian's packages on a system without apt-get.
-die_without_apt() {
-    local package names=()
+# Says how to install Debian's packages by hand. It adds those for the demo and the tests, so that a user without sudo asks an
+# administrator only once.
+die_of_missing() {
+    local package names=() more=() message="missing: $*."
     local -A fedora=([libc6-dev]='glibc-devel glibc-static' [redis-server]=valkey-compat-redis [redis-tools]=valkey-compat-redis
         [iproute2]=iproute [shellcheck]=ShellCheck [golang-go]=golang [etcd-server]=etcd [etcd-client]=etcd
         [postgresql]=postgresql-server [postgresql-client]=postgresql [docker.io]=moby-engine [lua-check]=luacheck
         [default-jdk-headless]=java-devel)
-    have dnf || die "missing: $* (by Debian's names). Install them with your package manager, then run make again"
+    for package in $(missing_basics); do [[ " $* " == *" $package "* ]] || more+=("$package"); done
+    [ ${#more[@]} -eq 0 ] || message+=" 'make test' also needs: ${more[*]}."
+    set -- "$@" "${more[@]}"
+
+    ! have apt-get || die "$message Run 'apt-get install $*' as root, then run make again"
+    message+=" These are Debian's names."
+    have dnf || die "$message Install them with your package manager, then run make again"
     for package in "$@"; do names+=("${fedora[$package]:-$package}"); done
-    die "missing: $* (by Debian's names). Run 'sudo dnf install ${names[*]}', then run make again"
+    die "$message Run 'sudo dnf install ${names[*]}', then run make again"
 }
 
 # Debian packages by name, or the message that says what to do if that is not possible.
 debian() { locked apt install_debian "$@"; }
 
 install_debian() {
-    have apt-get || die_without_apt "$@"
+    have apt-get || die_of_missing "$@"
     local root=()
     if [ "$(id -u)" -ne 0 ]; then
-        { have sudo && sudo true; } || die "missing: $*. Run 'apt-get install $*' as root, then run make again"
+        { have sudo && sudo true; } || die_of_missing "$@"
         root=(sudo)
     fi
     printf 'tools: installing %s\n' "$*"
@@ -216,15 +223,17 @@ scripting() {
     [ "$(id -u)" -ne 0 ] || network
 }
 
-# Names all missing packages at once, so that a user without sudo asks an administrator only once.
+# Prints the packages that `basics` would install.
+missing_basics() (
+    debian() { printf '%s\n' "$@"; }
+    compiler
+    redis
+    scripting
+)
+
 basics() {
     local missing
-    mapfile -t missing < <(
-        debian() { printf '%s\n' "$@"; }
-        compiler
-        redis
-        scripting
-    )
+    mapfile -t missing < <(missing_basics)
     [ ${#missing[@]} -eq 0 ] || debian "${missing[@]}"
 }
 
@@ -564,7 +573,7 @@ compile_sbom() { # version, folder
 unpacked() { locked apt unpack "$@"; }
 
 unpack() { # package, where to
-    have apt-get || die_without_apt "$1"
+    have apt-get || die_of_missing "$1"
     local scratch
     printf 'tools: fetching %s\n' "$1"
     scratch=$(mktemp -d)

@@ -6,7 +6,7 @@ use crate::Checkout;
 
 fn non_debian_checkout() -> Checkout {
     let checkout = Checkout::with(&["scripts/tools.sh", "rust-toolchain.toml"]);
-    checkout.run("mkdir bin; ln -s $(type -P bash dirname flock grep ln mkdir sed) bin");
+    checkout.run("mkdir bin; ln -s $(type -P bash dirname flock grep id ln mkdir sed) bin");
     checkout
 }
 
@@ -42,9 +42,21 @@ fn tool_in_path_is_used() {
 #[test]
 fn missing_basic_tools_are_reported_together() {
     let checkout = non_debian_checkout();
-    checkout.run("ln -s $(type -P id) bin");
     let message = install(&checkout, "basics").unwrap_err();
     assert!(message.contains("missing: gcc libc6-dev redis-server redis-tools python3 git"), "{message}");
+}
+
+#[test]
+fn demo_without_sudo_also_names_packages_of_tests() {
+    let checkout = non_debian_checkout();
+    checkout.run("for one in apt-get cargo rustup; do ln -s /bin/true bin/$one; done");
+    checkout.run("rm bin/id; echo 'echo 1000' >bin/id; chmod +x bin/id");
+    let message = install(&checkout, "rust server").unwrap_err();
+    assert!(message.contains("missing: gcc libc6-dev."), "{message}");
+    assert!(
+        message.contains("'apt-get install gcc libc6-dev redis-server redis-tools python3 git'"),
+        "{message}"
+    );
 }
 
 #[test]
