@@ -133,7 +133,8 @@ test: ## unit tests, the protocol's rules, a short simulation, and the commands 
 	    $(NEXTEST) --tests --status-level slow $(if $(TESTS),--profile landing --run-ignored all -- $(TESTS)); \
 	    else $(BOUNDED) $(TEST_ENV) $(CARGO_TEST) --tests --quiet --no-fail-fast; fi
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
-	@[ -n '$(TESTS)' ] || printf '\nAll tests of the first tier have passed.\n'
+	@[ -n '$(TESTS)' ] || printf '\nAll tests of the first tier have passed.\n%s\n' \
+	    'The skipped or ignored tests belong to later tiers: ".ci/run --all" runs them, and needs root and micromamba (tests/README.md).'
 
 # Named one by one, because `--all-targets` leaves out the tests that need a Kubernetes. With the examples, documentation asks for
 # the same dependencies as clippy does; else they would all be checked again.

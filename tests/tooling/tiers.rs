@@ -71,7 +71,8 @@ fn make_test_lists_only_failed_tests() {
     for make in ["make test", "PATH=$PWD/bin:$PATH make test"] {
         let text = run(&checkout, make).unwrap();
         assert!(text.contains("2 passed") && !text.contains("campaigns::"), "{text}");
-        assert!(text.ends_with("have passed.\n"), "{text}");
+        let (_, last_line) = text.split_once("have passed.\n").expect(&text);
+        assert!(last_line.contains(".ci/run --all") && last_line.lines().count() == 1, "{text}");
         let text = run(&checkout, &format!("BROKEN=yes {make}")).unwrap_err();
         assert!(text.contains("two lead") && !text.contains("have passed"), "{text}");
     }
