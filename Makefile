@@ -229,17 +229,17 @@ SERVER_TESTS = $(NEXTEST) --profile full --run-ignored all --test voter --
 test-servers: ## what a voter does, on Redis 7.2, 7.4 and 8.8 and on Valkey 9.1, if there is a micromamba to install them
 	@scripts/tools.sh rust nextest servers newer
 	shopt -s nullglob; \
-	for server in $(CURDIR)/.tools/redis-server-*/bin/redis-server; do \
+	for server in "$(CURDIR)"/.tools/redis-server-*/bin/redis-server; do \
 	    QUORATE_TEST_REDIS_70=$$server $(SERVER_TESTS) --skip redis_6_2 --skip valkey_8_1 --skip simulated; \
 	done; \
-	for server in $(CURDIR)/.tools/valkey-server-*/bin/valkey-server; do \
+	for server in "$(CURDIR)"/.tools/valkey-server-*/bin/valkey-server; do \
 	    QUORATE_TEST_VALKEY_81=$$server $(SERVER_TESTS) valkey_8_1; \
 	done
 
 # Where `wheel` puts it, and where the tests unpack it.
 WHEELS = target/wheels
 PACKAGE = target/python/package
-python_with = PYTHONPATH=$(CURDIR)/$(PACKAGE):$(CURDIR)/.tools/$(1):$(CURDIR)/.tools/python .tools/$(2)
+python_with = PYTHONPATH="$(CURDIR)/$(PACKAGE):$(CURDIR)/.tools/$(1):$(CURDIR)/.tools/python" .tools/$(2)
 PYTHON = $(call python_with,python-tests,python-tests/python)
 # The oldest Python that the package is for, if there is one.
 OLDEST = $(call python_with,python-39/packages,python-39/bin/python)
@@ -261,7 +261,7 @@ test-python: ## the Python package: types, style, tests with real servers and pa
 	@scripts/dependencies.sh put
 	$(UNPACK)
 	cd python && ../.tools/python-tests/bin/ruff format --check && ../.tools/python-tests/bin/ruff check
-	cd python && export PYTHONPATH=$(CURDIR)/.tools/python-tests && ../.tools/python-tests/python -m mypy && \
+	cd python && export PYTHONPATH="$(CURDIR)/.tools/python-tests" && ../.tools/python-tests/python -m mypy && \
 	    ../.tools/python-tests/python -m mypy --python-version 3.9 package
 	.tools/python-tests/bin/ruff check --config python/pyproject.toml --line-length 135 $(TYPED_SCRIPTS)
 	PYTHONPATH=.tools/python-tests .tools/python-tests/python -m mypy --strict --cache-dir target/mypy $(TYPED_SCRIPTS)
@@ -470,7 +470,7 @@ static: ## a binary that needs no C library, for any image: target/static/quorat
 	mkdir -p target
 	cc -c -O2 -o target/built-in-names.o scripts/built-in-names.c
 	cargo rustc --locked $(PROFILE_OPTIONS) --package quorate --bin quorate -- -C target-feature=+crt-static \
-	    -C strip=symbols -C link-arg=$(CURDIR)/target/built-in-names.o $(SHRINK_DEV)
+	    -C strip=symbols -C link-arg="$(CURDIR)/target/built-in-names.o" $(SHRINK_DEV)
 	install -D $(BUILT)/quorate target/static/quorate
 	target/static/quorate version
 	@printf 'target/static/quorate\n'

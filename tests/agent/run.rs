@@ -163,8 +163,7 @@ fn hung_dns_lookup_does_not_block_exit() {
     let voters = Voters::warmed_up(2, TTL);
     let mut urls = voters.urls();
     urls.push(("c", "redis://silent.example:6379".to_owned()));
-    let agent =
-        Launch::new("one", urls, TTL).environment("LD_PRELOAD", SLOW_DNS_LIBRARY.to_str().unwrap()).start();
+    let agent = Launch::new("one", urls, TTL).preload(&SLOW_DNS_LIBRARY).start();
     let error = || agent.status()["voter"][2]["error"].to_string();
     eventually("it looks the name up", || error().contains("name service"));
     assert_eq!(agent.terminate().0, Some(0));
@@ -177,13 +176,13 @@ fn status_and_candidates_tolerate_slow_dns() {
     let urls = voters.urls().into_iter().map(|(name, url)| (name, url.replace("127.0.0.1", "slow.example")));
     let urls: Vec<_> = urls.collect();
     let agent = Launch::new("one", urls.clone(), TTL);
-    let agent = agent.environment("LD_PRELOAD", SLOW_DNS_LIBRARY.to_str().unwrap()).start();
+    let agent = agent.preload(&SLOW_DNS_LIBRARY).start();
     eventually("a leader", || agent.leads());
     // On a busy machine a voter may also be too slow by itself.
     eventually("status names the leader", || {
         let mut status = quorate(&["status", "--ttl=2s", "--election=orders"], urls.clone());
         let output = status
-            .env("LD_PRELOAD", &*SLOW_DNS_LIBRARY)
+            .envs(quorate_testkit::wall_clock::preload_variables(&SLOW_DNS_LIBRARY))
             .env("QUORATE_TIMING_VOTER_TIMEOUT", "400ms")
             .output()
             .unwrap();
@@ -218,7 +217,7 @@ fn listener_falls_back_to_ipv4() {
     let library = quorate_testkit::wall_clock::compile_preload_library("no_ipv6");
     let voters = Voters::warmed_up(3, TTL);
     let launch = Launch::new("one", voters.urls(), TTL).listen("[::]:0");
-    let agent = launch.environment("LD_PRELOAD", library.to_str().unwrap()).start();
+    let agent = launch.preload(&library).start();
     assert!(agent.address.is_ipv4(), "{}", agent.address);
     eventually("it answers there", || agent.code("/readyz") == 200);
 }

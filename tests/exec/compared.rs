@@ -269,7 +269,7 @@ impl Row {
         // The inner lock keeps its quorum, so that only the outer `exec` stops the work.
         let inner = Voters::warmed_up(1, self.ttl);
         let lock = format!(
-            "{} exec --election=inner --voter=a={} --allow-single-voter --ttl={:?} --listen=127.0.0.1:0 --on-exit=exit --",
+            "\"{}\" exec --election=inner --voter=a={} --allow-single-voter --ttl={:?} --listen=127.0.0.1:0 --on-exit=exit --",
             quorate_testkit::program().display(),
             inner.servers[0].url(),
             self.ttl,

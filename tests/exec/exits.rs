@@ -307,7 +307,7 @@ fn nested_exec_prefers_config_file_to_exported_variables() {
     std::fs::write(fixture.path("inner.yaml"), file).unwrap();
     let binary = env!("CARGO_BIN_EXE_quorate");
     let line = format!(
-        "{binary} exec --config inner.yaml --on-exit exit --log-level error -- \
+        "'{binary}' exec --config inner.yaml --on-exit exit --log-level error -- \
          sh -c 'echo $QUORATE_ELECTION ${{QUORATE_STATUS_FILE:-none}} > inner'"
     );
     let (code, log) = fixture.exec("outer", &["--on-exit", "exit"], &line).wait_for_exit();

@@ -120,7 +120,7 @@ fn nested_exec_on_same_election_fails_instead_of_deadlocking() {
     let voters: Vec<_> =
         fixture.voters.urls().iter().map(|(name, url)| format!("--voter={name}={url}")).collect();
     let exec = format!(
-        "{} exec {} --ttl 2m --listen 127.0.0.1:0 --on-exit exit",
+        "'{}' exec {} --ttl 2m --listen 127.0.0.1:0 --on-exit exit",
         env!("CARGO_BIN_EXE_quorate"),
         voters.join(" ")
     );

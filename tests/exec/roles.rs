@@ -313,7 +313,7 @@ fn signer_example_has_one_active_signer_under_faults() {
     let ports = ["one", "two", "three"].map(|host| (host, ReservedPort::new().unwrap()));
     let hosts = ports.each_ref().map(|(identity, port)| {
         let address = port.address();
-        let run = |role: &str, port: u16| format!("python3 {signer} {role} {port}");
+        let run = |role: &str, port: u16| format!("python3 '{signer}' {role} {port}");
         let [promote, demote, serve] = ["promote", "demote", "serve"].map(|role| run(role, address.port()));
         let options = ["--promote", &promote, "--demote", &demote];
         (address, fixture.exec(identity, &options, &format!("exec {serve}")))

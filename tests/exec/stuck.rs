@@ -26,7 +26,7 @@ fn run(fixture: &ExecFixture, identity: &str) -> Launch {
 }
 
 fn start(launch: Launch) -> Agent {
-    launch.environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).environment(DRAIN_TIMEOUT, "1s").start()
+    launch.preload(&HUNG_FILES).environment(DRAIN_TIMEOUT, "1s").start()
 }
 
 fn hang(fixture: &ExecFixture, file: &str) {
@@ -120,7 +120,7 @@ fn hung_status_file_expires_set_leases_without_blocking_exit() {
 
 /// A leader with a drain timeout so long that waiting for it would be seen.
 fn with_long_timeouts(launch: Launch) -> Agent {
-    launch.environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).environment(DRAIN_TIMEOUT, "10m").start()
+    launch.preload(&HUNG_FILES).environment(DRAIN_TIMEOUT, "10m").start()
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn resign_of_stuck_leader_returns_after_lease_expiry() {
 #[ignore = "slow"]
 fn slow_status_file_only_delays_release() {
     let fixture = ExecFixture::new(TTL);
-    let one = run(&fixture, "one").environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).start();
+    let one = run(&fixture, "one").preload(&HUNG_FILES).start();
     eventually("the file says that it leads", || fixture.lease_deadline("one").is_some());
     hang(&fixture, "status.one");
     one.signal(Signal::SIGTERM);

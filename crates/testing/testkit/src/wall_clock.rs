@@ -27,9 +27,9 @@ impl WallClock {
     pub fn program(&self, program: &Path) -> PathBuf {
         let stepped = self.directory.path().join("program");
         let offset = self.directory.path().join("offset");
-        let [library, offset, program] = [library(), &offset, program].map(|path| path.to_str().unwrap());
-        let script =
-            format!("#!/bin/sh\nTEST_WALL_CLOCK='{offset}' LD_PRELOAD='{library}' exec '{program}' \"$@\"\n");
+        let [offset, program] = [&offset, program].map(|path| path.to_str().unwrap());
+        let preload = preload_variables(library()).map(|(name, value)| format!("{name}='{value}'")).join(" ");
+        let script = format!("#!/bin/sh\nTEST_WALL_CLOCK='{offset}' {preload} exec '{program}' \"$@\"\n");
         write_program(&stepped, &script);
         stepped
     }
@@ -56,7 +56,13 @@ fn library() -> &'static Path {
     LIBRARY.get_or_init(|| compile_preload_library("wall_clock"))
 }
 
-/// A library for `LD_PRELOAD`, compiled from a source next to this file.
+/// The variables that preload a library. `LD_PRELOAD` gets only its name, because the loader splits that variable at blanks.
+pub fn preload_variables(library: &Path) -> [(&'static str, &str); 2] {
+    let (folder, name) = library.to_str().unwrap().rsplit_once('/').unwrap();
+    [("LD_LIBRARY_PATH", folder), ("LD_PRELOAD", name)]
+}
+
+/// A library for [`preload_variables`], compiled from a source next to this file.
 pub fn compile_preload_library(name: &str) -> PathBuf {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("src/{name}.c"));
     let library = crate::scratch_directory().join(format!("{name}-{}.so", std::process::id()));

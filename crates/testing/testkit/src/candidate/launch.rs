@@ -71,6 +71,12 @@ impl Launch {
         self
     }
 
+    /// Lets a library replace functions of the C library.
+    pub fn preload(mut self, library: &Path) -> Self {
+        self.command.envs(crate::wall_clock::preload_variables(library));
+        self
+    }
+
     /// Runs the candidate under another program, for instance as PID 1 of a namespace. The command line follows the
     /// given arguments.
     pub fn wrapped_in(mut self, program: &str, arguments: &[&str]) -> Self {
