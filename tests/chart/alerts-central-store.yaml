@@ -21,6 +21,8 @@ tests:
         eval_time: 13m
         exp_samples:
           - {labels: '{election="l"}', value: 1}
+      # The six hours do not run out while the alert fires.
+      - {expr: 'count(quorate:spans_clusters)', eval_time: 15m, exp_samples: [{labels: '{}', value: 2}]}
 
   - name: two clusters lead the same election of an injected set
     interval: 1m
@@ -91,3 +93,11 @@ tests:
       - expr: 'count by (cluster) (ALERTS{alertstate="firing",alertname="QuorateInjectorDown"})'
         eval_time: 5m
         exp_samples: []
+
+  - name: the series of a healthy injector get the label
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="n",pod="release-quorate-injector-a"}', values: '1 stale'}
+      - {series: 'up{cluster="east",namespace="n",pod="release-quorate-injector-a"}', values: '_ 1x5'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="QuorateInjectorDown"}', eval_time: 5m, exp_samples: []}

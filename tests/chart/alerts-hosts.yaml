@@ -117,3 +117,15 @@ tests:
       - expr: 'group by (election) (count_over_time(ALERTS{alertname="QuorateLeaseChurn"}[1h]))'
         eval_time: 23m
         exp_samples: [{labels: '{election="looping"}', value: 1}, {labels: '{election="work"}', value: 1}]
+
+  - name: two leaders whose hosts each scrape localhost
+    interval: 15s
+    input_series:
+      - {series: 'quorate_is_leader{job="quorate", namespace="n", election="l", pod="localhost:9797", host="a"}', values: 1x4}
+      - {series: 'quorate_leader_tenure_seconds{job="quorate", namespace="n", election="l", pod="localhost:9797", host="a"}', values: 60+15x4}
+      - {series: 'quorate_is_leader{job="quorate", namespace="n", election="l", pod="localhost:9797", host="b"}', values: 1x4}
+      - {series: 'quorate_leader_tenure_seconds{job="quorate", namespace="n", election="l", pod="localhost:9797", host="b"}', values: 60+15x4}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="QuorateSplitBrain"})
+        eval_time: 1m
+        exp_samples: [{labels: '{}', value: 1}]

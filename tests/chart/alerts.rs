@@ -117,7 +117,7 @@ fn rules_pass_prometheus_per_cluster_cases() {
 fn rules_pass_central_store_cases() {
     assert_cases_in_file(
         "alerts-central-store.yaml",
-        &["--set=prometheusRule.injected=auto,injector.enabled=true"],
+        &["--set=prometheusRule.injected=auto,injector.enabled=true,podMonitor.enabled=true"],
     );
 }
 
@@ -211,8 +211,8 @@ fn every_threshold_and_window_can_be_set() {
     };
     let arguments: Vec<_> = names.iter().map(set).collect();
     let spec = rule_spec(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
-    // `QuorateMetricsAbsent` has no window to set.
-    let has_window = |rule: &&Value| rule["record"].is_string() && rule["record"] != "quorate:candidate_up";
+    // `QuorateSplitBrain` has no window to set.
+    let has_window = |rule: &&Value| rule["record"].is_string() && rule["record"] != "quorate:spans_clusters";
     let records = rules(&spec).into_iter().filter(has_window);
     let changed = alerts(&spec)
         .into_iter()

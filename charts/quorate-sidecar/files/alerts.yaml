@@ -119,7 +119,7 @@ groups:
       - alert: QuorateSplitBrain
         expr: |-
           count by (job, namespace, election) (
-              max by (job, namespace, election, pod, instance) (
+              max without () (
                 timestamp(quorate_is_leader{job="quorate"}) and quorate_is_leader{job="quorate"} == 1
               )
             > on (job, namespace, election) group_left ()
@@ -129,7 +129,7 @@ groups:
               )
           ) > 1
           or
-          sum by (job, namespace, election) (max by (job, namespace, election, pod, instance) (
+          sum by (job, namespace, election) (max without () (
             min_over_time(quorate_set_led{job=~"quorate(-sets)?"}[3m])
               and quorate_set_led{job=~"quorate(-sets)?"} and quorate_set_led{job=~"quorate(-sets)?"} offset 3m
           )) > max by (job, namespace, election) (
@@ -149,7 +149,7 @@ groups:
       - alert: QuorateOverrun
         expr: |-
           sum by (job, namespace, election) (
-            max by (job, namespace, election, pod, instance, kind, voter) (
+            max without () (
               last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
                 and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
                 unless resets(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
@@ -195,7 +195,7 @@ groups:
               unless ignoring (election, rank) quorate_churn_timestamp_seconds{job=~"quorate(-sets)?",shard="",rank="1"}
           )[15m:15s])
           or floor(
-            sum by (job, namespace, election) (max by (job, namespace, election, pod, instance, reason) (
+            sum by (job, namespace, election) (max without () (
               increase(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_released|elected_expired"}[15m])
             )) / max by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"} > 0)
           )
@@ -320,7 +320,7 @@ groups:
       - alert: QuorateVoterAmnesia
         expr: |-
           max by (namespace, voter) (
-            max by (job, namespace, election, pod, instance, kind, voter) (
+            max without () (
               last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
                 and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
                 unless resets(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
@@ -340,7 +340,7 @@ groups:
       - alert: QuorateClockTrip
         expr: |-
           sum by (job, namespace, election, pod) (
-            max by (job, namespace, election, pod, instance, kind, voter) (
+            max without () (
               last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
                 and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
                 unless resets(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
@@ -376,7 +376,7 @@ groups:
       # This series exists while there has been a standby for 5m.
       - record: quorate:established_standby
         expr: |-
-          count_over_time((count by (job, namespace, election) (group by (job, namespace, election, pod, instance) (
+          count_over_time((count by (job, namespace, election) (group without () (
             quorate_set_size{job=~"quorate(-sets)?"} > 0 or quorate_is_leader{job="quorate"}
           )) > 1)[5m:1m]) >= 5
       # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
@@ -386,7 +386,7 @@ groups:
       - alert: QuorateNoStandby
         expr: |-
           min_over_time((
-            count by (job, namespace, election) (group by (job, namespace, election, pod, instance) (
+            count by (job, namespace, election) (group without () (
               (quorate_set_size{job=~"quorate(-sets)?"}
                 or quorate_is_leader{job="quorate"} unless ignoring (election) quorate_set_able{job="quorate"} == 0)
                 unless quorate_set_able{job=~"quorate(-sets)?"} == 0
@@ -467,7 +467,7 @@ groups:
       - record: quorate:epoch_resets
         expr: |-
           sum by (job, namespace, election, kind) (
-            max by (job, namespace, election, pod, instance, kind, voter) (
+            max without () (
               last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
                 and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > time() - 1800
                 unless resets(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
@@ -479,7 +479,7 @@ groups:
       # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
       - record: quorate:last_epoch_reset
         expr: |-
-          sum by (job, namespace, election, kind) (max by (job, namespace, election, pod, instance, kind) (
+          sum by (job, namespace, election, kind) (max without () (
             max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
             or last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
           )) and on (job, namespace, election, kind) quorate:epoch_resets{job=~"quorate(-sets)?"}

@@ -900,7 +900,9 @@ data:
   joined, namedJoined    the same without a list of namespaces, for an operand that is matched by `namespace` with one that has the
                          list, as after `and` or `unless`. Each copy of the list counts towards the 256 KiB of `kubectl apply`
   podsWith, …With        each of these, open for further matchers: `up{{ .podsWith }}pod="a"}`
-  scope, by, byCandidate the labels that tell apart namespaces, elections, and candidates, which two jobs may scrape
+  scope, by              the labels that tell apart namespaces, and elections
+  perCandidate           the grouping that merges the series of two jobs that scrape one candidate. The plain file merges nothing:
+                         it selects by job, and hosts that each scrape `localhost` have the same `pod` and `instance`
   cluster                `cluster, ` for the start of another list of labels; empty in the plain rule file
   alertScope             `scope`, for a join with ALERTS
   threshold, window      from the values, or the defaults; the window also as `seconds` and `windowInWords`
@@ -971,7 +973,8 @@ data:
 {{- $scope := ternary "job, namespace" "cluster, namespace" .group.isPlain -}}
 {{- $overridesCluster := and (not .group.isPlain) (hasKey $userLabels "cluster") -}}
 {{- $context := merge (dict
-      "scope" $scope "by" (print $scope ", election") "byCandidate" (print $scope ", election, pod, instance")
+      "scope" $scope "by" (print $scope ", election")
+      "perCandidate" (ternary "without ()" (printf "by (%s, election, pod, instance, kind, voter, reason)" $scope) .group.isPlain)
       "cluster" (ternary "" "cluster, " .group.isPlain) "alertScope" (ternary "namespace" $scope $overridesCluster)
       "threshold" (default .alert.threshold .own.threshold)
       "window" $window "seconds" (div (include "quorate-sidecar.milliseconds" $window) 1000)
@@ -1017,7 +1020,7 @@ data:
 # This series exists while there has been a standby for 5m.
 - record: quorate:established_standby
   expr: |-
-    count_over_time((count by ({{ .by }}) (group by ({{ .byCandidate }}) (
+    count_over_time((count by ({{ .by }}) (group {{ .perCandidate }} (
       quorate_set_size{{ .pods }} > 0 or quorate_is_leader{{ .named }}
     )) > 1)[5m:1m]) >= 5
 {{- end }}
@@ -1028,7 +1031,7 @@ data:
 - alert: QuorateNoStandby
   expr: |-
     min_over_time((
-      count by ({{ .by }}) (group by ({{ .byCandidate }}) (
+      count by ({{ .by }}) (group {{ .perCandidate }} (
         (quorate_set_size{{ .pods }}
           or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .namedJoined }} == 0)
           unless quorate_set_able{{ .joined }} == 0
@@ -1182,7 +1185,7 @@ data:
     )[{{ .window }}:15s])
     {{- if .hasSets }}
     or floor(
-      sum by ({{ .by }}) (max by ({{ .byCandidate }}, reason) (
+      sum by ({{ .by }}) (max {{ .perCandidate }} (
         increase(quorate_transitions_total{{ .podsWith }}reason=~"elected_released|elected_expired"}[{{ .window }}])
       )) / max by ({{ .by }}) (quorate_set_size{{ .joined }} > 0)
     )
@@ -1219,7 +1222,7 @@ data:
 
 {{/* For each candidate, the events of a `counter` in the window, if it has any. The gauge `time` has the time of the last event. */}}
 {{- define "quorate-sidecar.eventsInWindow" -}}
-max by ({{ .byCandidate }}, kind, voter) (
+max {{ .perCandidate }} (
   last_over_time({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
     and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{{ .joined }}[{{ .window }}]) > time() - {{ .seconds }}
     unless resets({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
@@ -1298,7 +1301,7 @@ max by ({{ .byCandidate }}, kind, voter) (
 # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
 - record: quorate:last_epoch_reset
   expr: |-
-    sum by ({{ .by }}, kind) (max by ({{ .byCandidate }}, kind) (
+    sum by ({{ .by }}, kind) (max {{ .perCandidate }} (
       max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
       or last_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
     )) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}
@@ -1517,6 +1520,8 @@ max by ({{ .byCandidate }}, kind, voter) (
       or up{{ .injector.pods }} == 0 and on ({{ ternary "namespace" .alertScope .isPlain }}) (max_over_time(up{{ .injector.pods }}[1d]) == 1 or ALERTS{alertname="QuorateInjectorDown"})
       {{- if .injector.isMonitored }}
       or max_over_time(up{{ .injector.pods }}[1d]) == 1
+      {{- /* A cluster may have been renamed or retired. */}}
+      {{- if .cluster }} unless on (namespace) up{{ .injector.pods }} == 1{{ end }}
       {{- end }}
       {{- end }}
     ) unless on ({{ .cluster }}namespace) (
@@ -1667,7 +1672,7 @@ max by ({{ .byCandidate }}, kind, voter) (
 {{- define "quorate-sidecar.excessLeaders" -}}
 {{- $filter := default "" .filter -}}
 count by ({{ .by }}) (
-    max by ({{ .byCandidate }}) (
+    max {{ .perCandidate }} (
       timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .namedJoined }} == 1{{ $filter }}
     )
   > on ({{ .by }}) group_left ()
@@ -1677,7 +1682,7 @@ count by ({{ .by }}) (
     )
 ) > 1
 or
-sum by ({{ .by }}) (max by ({{ .byCandidate }}) (
+sum by ({{ .by }}) (max {{ .perCandidate }} (
   min_over_time(quorate_set_led{{ .pods }}[3m])
     and quorate_set_led{{ .joined }} and quorate_set_led{{ .joined }} offset 3m{{ $filter }}
 )) > max by ({{ .by }}) (
@@ -1688,7 +1693,7 @@ sum by ({{ .by }}) (max by ({{ .byCandidate }}) (
 {{- define "quorate-sidecar.rules.SplitBrain" }}
 {{- if .cluster }}
 # Namesakes in two clusters are one election only if their candidates have seen another cluster. A split may hide that cluster,
-# so the alert remembers this series for six hours. The label `election` of a set's series differs from those of its elections.
+# so this series counts for six hours, and goes on while the alert fires. Each election of a set gets a series, too.
 - record: quorate:spans_clusters
   expr: |-
     group by ({{ .by }}) (
@@ -1696,6 +1701,7 @@ sum by ({{ .by }}) (max by ({{ .byCandidate }}) (
       quorate_is_leader{{ .named }} and ignoring (election, state) quorate_other_cluster_candidates{{ .joined }} > 0 or
       {{- end }}
       quorate_other_cluster_candidates{{ .pods }} > 0
+      or last_over_time(quorate:spans_clusters{{ .joined }}[6h]) and on (namespace, election) ALERTS{alertname="QuorateSplitBrain"}
     )
 {{- end }}
 # A handover between two scrapes shows two leaders. So the first part counts a leader only if it was scraped more than a
@@ -1777,8 +1783,9 @@ or 0 * group by ({{ .by }}) (
     {{- /* The recorded series has only one sample per evaluation, which would overrate a few failed scrapes. */}}
     {{- $responses := printf "max by (%s) (count_over_time(%s%s[15m:15s]))" $target $metric .joined }}
     {{- $share := printf "%s / on (%s) group_right () count_over_time(%s}[15m:15s])" $responses $target $up }}
-    {{- include "quorate-sidecar.unresponsiveServices" (dict "up" (print $up ",") "by" "cluster, election" "labelled" "%s" "share" $share) | nindent 4 }}
-    or on () absent({{ $metric }}{{ .pods }})
+    group without () (
+      {{- include "quorate-sidecar.unresponsiveServices" (dict "up" (print $up ",") "by" "cluster, election" "labelled" "%s" "share" $share) | nindent 6 }}
+    ) or on () absent({{ $metric }}{{ .pods }})
     {{- end }}
   for: 5m
   labels: {severity: critical{{ with .namespace }}, namespace: {{ quote . }}{{ end }}}

@@ -82,7 +82,7 @@ impl Platform {
 
     /// The labels that identify a target, in each job that scrapes it.
     pub fn target_labels(self, target: &Target) -> String {
-        let Target { service, job, machine, revision, .. } = target;
+        let Target { service, machine, revision, .. } = target;
         let pod = match target.cron_run {
             Some(run) => format!("{service}-{}-x2k9q", 29_980_000 + run),
             None if self == Self::Hosts => format!("{service}-{machine}:9797"),
@@ -91,7 +91,7 @@ impl Platform {
         let identity = format!(r#"pod="{pod}",instance="{service}-{machine}:9797""#);
 
         match self {
-            Self::Hosts => format!(r#"{identity},job="{job}",service="{service}""#),
+            Self::Hosts => format!(r#"{identity},service="{service}""#),
             Self::Release if *service == "orders" => identity,
             Self::Release | Self::Injected => format!(r#"{identity},quorate_dev_release="release""#),
         }
@@ -105,6 +105,7 @@ impl Monitoring {
 
     pub fn jobs(self) -> Vec<ScrapeJob> {
         let job = |namespace: &str, more: &str| ScrapeJob {
+            name: None,
             labels: format!(r#"namespace="{namespace}",{more}"#),
             interval_seconds: 15,
             stays_healthy: false,
@@ -114,10 +115,11 @@ impl Monitoring {
         match self.variation {
             Variation::None => vec![job("space", "")],
             Variation::TwoJobs => {
-                // The rules for hosts ignore a job of another name, but not a second Prometheus that writes to their store.
-                let label = if self.platform == Platform::Hosts { "replica" } else { "job" };
-                let [first, second] = ["a", "b"].map(|name| job("space", &format!(r#"{label}="{name}","#)));
-                vec![first, ScrapeJob { interval_seconds: 45, ..second }]
+                let second = job("space", r#"app="orders","#);
+                vec![
+                    job("space", ""),
+                    ScrapeJob { name: Some("annotations"), interval_seconds: 45, ..second },
+                ]
             }
             Variation::ExtraLabels => {
                 vec![job("space", r#"cluster="east",container="work",endpoint="http",team="payments","#)]

@@ -18,7 +18,7 @@ pub const SHORT_TTL: Duration = Duration::from_secs(4);
 /// After so many minutes, the rules expect the standby and the program that they have seen.
 const WARM_UP_MINUTES: usize = 5;
 
-pub const CRON_JOB: &str = "A CronJob runs every minute.";
+pub const CRON_JOB: &str = "A Kubernetes CronJob runs every minute.";
 pub const SURVIVED_RESTART: &str = "The only voter restarts, and the leader keeps its lease.";
 
 pub fn play(situation: &str, setup: Setup) -> Timeline {

@@ -20,6 +20,8 @@ const LONG_AGO: f64 = -86_400.0;
 
 /// A job of Prometheus that scrapes all targets.
 pub struct ScrapeJob {
+    /// The label `job`, if it is not that of the target.
+    pub name: Option<&'static str>,
     /// The labels that the job adds, each followed by a comma.
     pub labels: String,
     /// A multiple of [`SCRAPE_SECONDS`].
@@ -104,7 +106,8 @@ impl Timeline {
                 all.entry(series).or_default().extend(samples);
             };
             for target in targets {
-                let labels = job.labels.clone() + &platform.target_labels(target);
+                let job_name = job.name.unwrap_or(target.job);
+                let labels = format!(r#"job="{job_name}",{}{}"#, job.labels, platform.target_labels(target));
                 hold(format!("up{{{labels}}}"), f64::from(u8::from(target.scrapes.is_some())), 0);
                 let Some([earlier, later]) = target.scrapes.as_deref() else { continue };
                 for (series, &value) in &later.0 {

@@ -4,7 +4,9 @@
   joined, namedJoined    the same without a list of namespaces, for an operand that is matched by `namespace` with one that has the
                          list, as after `and` or `unless`. Each copy of the list counts towards the 256 KiB of `kubectl apply`
   podsWith, …With        each of these, open for further matchers: `up{{ .podsWith }}pod="a"}`
-  scope, by, byCandidate the labels that tell apart namespaces, elections, and candidates, which two jobs may scrape
+  scope, by              the labels that tell apart namespaces, and elections
+  perCandidate           the grouping that merges the series of two jobs that scrape one candidate. The plain file merges nothing:
+                         it selects by job, and hosts that each scrape `localhost` have the same `pod` and `instance`
   cluster                `cluster, ` for the start of another list of labels; empty in the plain rule file
   alertScope             `scope`, for a join with ALERTS
   threshold, window      from the values, or the defaults; the window also as `seconds` and `windowInWords`
@@ -75,7 +77,8 @@
 {{- $scope := ternary "job, namespace" "cluster, namespace" .group.isPlain -}}
 {{- $overridesCluster := and (not .group.isPlain) (hasKey $userLabels "cluster") -}}
 {{- $context := merge (dict
-      "scope" $scope "by" (print $scope ", election") "byCandidate" (print $scope ", election, pod, instance")
+      "scope" $scope "by" (print $scope ", election")
+      "perCandidate" (ternary "without ()" (printf "by (%s, election, pod, instance, kind, voter, reason)" $scope) .group.isPlain)
       "cluster" (ternary "" "cluster, " .group.isPlain) "alertScope" (ternary "namespace" $scope $overridesCluster)
       "threshold" (default .alert.threshold .own.threshold)
       "window" $window "seconds" (div (include "quorate.milliseconds" $window) 1000)

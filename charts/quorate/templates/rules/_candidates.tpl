@@ -5,7 +5,7 @@
 # This series exists while there has been a standby for 5m.
 - record: quorate:established_standby
   expr: |-
-    count_over_time((count by ({{ .by }}) (group by ({{ .byCandidate }}) (
+    count_over_time((count by ({{ .by }}) (group {{ .perCandidate }} (
       quorate_set_size{{ .pods }} > 0 or quorate_is_leader{{ .named }}
     )) > 1)[5m:1m]) >= 5
 {{- end }}
@@ -16,7 +16,7 @@
 - alert: QuorateNoStandby
   expr: |-
     min_over_time((
-      count by ({{ .by }}) (group by ({{ .byCandidate }}) (
+      count by ({{ .by }}) (group {{ .perCandidate }} (
         (quorate_set_size{{ .pods }}
           or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .namedJoined }} == 0)
           unless quorate_set_able{{ .joined }} == 0

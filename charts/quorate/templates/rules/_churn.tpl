@@ -65,7 +65,7 @@
     )[{{ .window }}:15s])
     {{- if .hasSets }}
     or floor(
-      sum by ({{ .by }}) (max by ({{ .byCandidate }}, reason) (
+      sum by ({{ .by }}) (max {{ .perCandidate }} (
         increase(quorate_transitions_total{{ .podsWith }}reason=~"elected_released|elected_expired"}[{{ .window }}])
       )) / max by ({{ .by }}) (quorate_set_size{{ .joined }} > 0)
     )

@@ -2,7 +2,7 @@
 
 {{/* For each candidate, the events of a `counter` in the window, if it has any. The gauge `time` has the time of the last event. */}}
 {{- define "quorate.eventsInWindow" -}}
-max by ({{ .byCandidate }}, kind, voter) (
+max {{ .perCandidate }} (
   last_over_time({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
     and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{{ .joined }}[{{ .window }}]) > time() - {{ .seconds }}
     unless resets({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
@@ -81,7 +81,7 @@ max by ({{ .byCandidate }}, kind, voter) (
 # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
 - record: quorate:last_epoch_reset
   expr: |-
-    sum by ({{ .by }}, kind) (max by ({{ .byCandidate }}, kind) (
+    sum by ({{ .by }}, kind) (max {{ .perCandidate }} (
       max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
       or last_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
     )) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}

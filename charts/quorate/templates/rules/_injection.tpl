@@ -43,6 +43,8 @@
       or up{{ .injector.pods }} == 0 and on ({{ ternary "namespace" .alertScope .isPlain }}) (max_over_time(up{{ .injector.pods }}[1d]) == 1 or ALERTS{alertname="QuorateInjectorDown"})
       {{- if .injector.isMonitored }}
       or max_over_time(up{{ .injector.pods }}[1d]) == 1
+      {{- /* A cluster may have been renamed or retired. */}}
+      {{- if .cluster }} unless on (namespace) up{{ .injector.pods }} == 1{{ end }}
       {{- end }}
       {{- end }}
     ) unless on ({{ .cluster }}namespace) (

@@ -129,7 +129,7 @@
 {{- define "quorate.excessLeaders" -}}
 {{- $filter := default "" .filter -}}
 count by ({{ .by }}) (
-    max by ({{ .byCandidate }}) (
+    max {{ .perCandidate }} (
       timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .namedJoined }} == 1{{ $filter }}
     )
   > on ({{ .by }}) group_left ()
@@ -139,7 +139,7 @@ count by ({{ .by }}) (
     )
 ) > 1
 or
-sum by ({{ .by }}) (max by ({{ .byCandidate }}) (
+sum by ({{ .by }}) (max {{ .perCandidate }} (
   min_over_time(quorate_set_led{{ .pods }}[3m])
     and quorate_set_led{{ .joined }} and quorate_set_led{{ .joined }} offset 3m{{ $filter }}
 )) > max by ({{ .by }}) (
@@ -150,7 +150,7 @@ sum by ({{ .by }}) (max by ({{ .byCandidate }}) (
 {{- define "quorate.rules.SplitBrain" }}
 {{- if .cluster }}
 # Namesakes in two clusters are one election only if their candidates have seen another cluster. A split may hide that cluster,
-# so the alert remembers this series for six hours. The label `election` of a set's series differs from those of its elections.
+# so this series counts for six hours, and goes on while the alert fires. Each election of a set gets a series, too.
 - record: quorate:spans_clusters
   expr: |-
     group by ({{ .by }}) (
@@ -158,6 +158,7 @@ sum by ({{ .by }}) (max by ({{ .byCandidate }}) (
       quorate_is_leader{{ .named }} and ignoring (election, state) quorate_other_cluster_candidates{{ .joined }} > 0 or
       {{- end }}
       quorate_other_cluster_candidates{{ .pods }} > 0
+      or last_over_time(quorate:spans_clusters{{ .joined }}[6h]) and on (namespace, election) ALERTS{alertname="QuorateSplitBrain"}
     )
 {{- end }}
 # A handover between two scrapes shows two leaders. So the first part counts a leader only if it was scraped more than a

@@ -53,8 +53,9 @@ or 0 * group by ({{ .by }}) (
     {{- /* The recorded series has only one sample per evaluation, which would overrate a few failed scrapes. */}}
     {{- $responses := printf "max by (%s) (count_over_time(%s%s[15m:15s]))" $target $metric .joined }}
     {{- $share := printf "%s / on (%s) group_right () count_over_time(%s}[15m:15s])" $responses $target $up }}
-    {{- include "quorate.unresponsiveServices" (dict "up" (print $up ",") "by" "cluster, election" "labelled" "%s" "share" $share) | nindent 4 }}
-    or on () absent({{ $metric }}{{ .pods }})
+    group without () (
+      {{- include "quorate.unresponsiveServices" (dict "up" (print $up ",") "by" "cluster, election" "labelled" "%s" "share" $share) | nindent 6 }}
+    ) or on () absent({{ $metric }}{{ .pods }})
     {{- end }}
   for: 5m
   labels: {severity: critical{{ with .namespace }}, namespace: {{ quote . }}{{ end }}}
