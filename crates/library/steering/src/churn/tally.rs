@@ -122,16 +122,20 @@ impl ChurnTracker {
 
     /// The `stored` entries to write again, with what this candidate has found out about rollouts. Returns each finding once.
     pub(crate) fn take_tenures_to_rewrite(&mut self, stored: &[Tenure]) -> Vec<Tenure> {
-        let sent_rollout_findings = std::mem::take(&mut self.sent_rollout_findings);
+        let mut amendments = self.with_new_findings(stored);
+        let findings = amendments.iter().map(|tenure| (tenure.term, tenure.rollout)).collect();
+        let already_sent = std::mem::replace(&mut self.sent_rollout_findings, findings);
+        amendments.retain(|tenure| !already_sent.contains(&(tenure.term, tenure.rollout)));
+        amendments
+    }
+
+    /// The `stored` entries that lack this tracker's finding about a rollout, each amended with it.
+    pub(crate) fn with_new_findings(&self, stored: &[Tenure]) -> Vec<Tenure> {
         let mut amendments = Vec::new();
         // Leave an entry alone while its leader may still record the end.
         for tenure in stored.iter().filter(|tenure| tenure.to.is_some() && !tenure.is_expired()) {
             let rollout = self.is_rollout(tenure.term);
-            if rollout.is_none() || rollout == tenure.rollout {
-                continue;
-            }
-            self.sent_rollout_findings.push((tenure.term, rollout));
-            if !sent_rollout_findings.contains(&(tenure.term, rollout)) {
+            if rollout.is_some() && rollout != tenure.rollout {
                 let mut amended = tenure.clone();
                 amended.rollout = rollout;
                 amendments.push(amended);

@@ -88,13 +88,11 @@ impl ChurnTrackers {
 
 /// Amends the history in a standby's status as the leader amends it at the voters. A standby would read that only after the next
 /// change of leader, and until then show a stop as undecided that its own metrics count.
-fn show_rollout_findings(tracker: &mut ChurnTracker, mut history: Vec<Tenure>, handles: &[SteeringHandle]) {
-    let findings = tracker.take_tenures_to_rewrite(&history);
+fn show_rollout_findings(tracker: &ChurnTracker, mut history: Vec<Tenure>, handles: &[SteeringHandle]) {
+    let findings = tracker.with_new_findings(&history);
     if findings.is_empty() {
         return;
     }
-    // Nothing is written, so make the tracker forget that it has handed the findings out: this candidate may be elected.
-    tracker.take_tenures_to_rewrite(&[]);
 
     for finding in findings {
         if let Some(tenure) = history.iter_mut().find(|tenure| tenure.term == finding.term) {
