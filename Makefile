@@ -212,7 +212,7 @@ test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus (F
 	$(CARGO_TEST) --test chart --no-run
 	$(if $(FULL),@$(BUILD_RELEASED))
 	@# Not by nextest: these tests share one validator of manifests, which is slow to start.
-	$(BOUNDED) $(CARGO_TEST) --test chart -- --test-threads=4 --include-ignored $(if $(FULL),,--skip for_processes_of_) $(TESTS)
+	$(BOUNDED) $(CARGO_TEST) --test chart -- --test-threads=4 --include-ignored $(if $(FULL),,--skip in_full_run) $(TESTS)
 
 .PHONY: test-busy
 test-busy: ## the Rust tests of `test`, `test-slow`, `test-upgrades` and `test-more` next to four busy processes (RUNS=10, TESTS=part_of_a_name)
