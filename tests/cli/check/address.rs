@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate_testkit::failover::replicate_and_wait;
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::mock::Mock;
-use quorate_testkit::wall_clock::compile_preload_library;
+use quorate_testkit::wall_clock::{compile_preload_library, preload_variables};
 use quorate_testkit::{Version, serve_fixed_response};
 use serde_json::Value;
 
@@ -34,7 +34,7 @@ fn address_with_several_backends_fails_check() {
     let _second = Forwarder::balancing(([127, 0, 0, 2], one.port()).into(), &[two.port()]);
     let mut command =
         command(&[format!("redis://two.example:{}", one.port())], &["--allow-single-voter", "-o", "json"]);
-    let output = command.env("LD_PRELOAD", compile_preload_library("slow_names")).output().unwrap();
+    let output = command.envs(preload_variables(&compile_preload_library("slow_names"))).output().unwrap();
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_finding(&report, "a", "distinct", "failure", "its host name resolves to 127.0.0.1, 127.0.0.2");
 
