@@ -121,8 +121,8 @@ const lackOfQuorum = ({ voter: voters, voterChange: change }) => {
 // A leader that publishes no work state counts as working.
 const isWorking = ({ work }) => work == null || work === 'ready';
 
-const describeRevision = ({ name, standing, attempts }) => ({
-  pending: attempts ? `revision ${name} is not proven, and waits for a trial` : `revision ${name} waits for its trial`,
+const describeRevision = ({ name, standing }) => ({
+  pending: `revision ${name} waits for a trial`,
   trial: `revision ${name} is on trial`,
   failed: `revision ${name} has failed`,
   untried: `revision ${name} is untried`,
