@@ -152,6 +152,7 @@ impl RevisionStatus {
 /// What a candidate publishes about its revision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "each is an optional field of the stored status")]
 pub(crate) struct RevisionNote {
     /// The digest of the candidate's cluster name and workload.
     pub(crate) workload: Digest,

@@ -58,6 +58,7 @@ struct SeenRevisions {
 }
 
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub(super) struct Trials {
     revision: Revision,
     pod_owner: PodOwner,
