@@ -550,7 +550,7 @@ groups:
 
       # A target that does not respond has only the labels of its scrape configuration. In a crash loop, each short run would restart
       # the wait. So the second part finds a target that keeps coming and going while none responds for half of the time. That leaves
-      # out a single outage that is over, a young pod, and a CronJob.
+      # out a single outage that is over, a young pod, and a CronJob. On hosts, a job shows by a last run that ended as planned.
       - alert: QuorateMetricsAbsent
         expr: |-
           max by (job, namespace, service) (up{job=~"quorate(-sets)?"}) == 0
@@ -559,6 +559,8 @@ groups:
           ) unless on (job, namespace, service) (
             avg_over_time(up{job=~"quorate(-sets)?"}[15m]) >= 0.5 and up{job=~"quorate(-sets)?"}
           )
+          and max by (job, namespace, service) (max_over_time(quorate_ignored_change_timestamp_seconds{job=~"quorate(-sets)?",rank="1"}[15m]))
+            <= max by (job, namespace, service) (max_over_time(quorate_churn_timestamp_seconds{job=~"quorate(-sets)?",rank="1",shard=""}[15m]))
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -1463,7 +1463,7 @@ max {{ .perCandidate }} (
 {{- range $group := last . -}}
   {{- $rules := list -}}
   {{- range include "quorate-sidecar.alerts" $root | fromYamlArray -}}
-    {{- $own := get $root.Values.prometheusRule.alerts .name | default dict -}}
+    {{- $own := get (default dict $root.Values.prometheusRule.alerts) .name | default dict -}}
     {{- if and (get $group (default "candidates" .about)) (dig "enabled" (not (has .name (default list $group.offByDefault))) $own) -}}
       {{- $rules = append $rules (include "quorate-sidecar.alert" (dict "root" $root "group" $group "alert" . "own" $own)) -}}
     {{- end -}}
@@ -1768,11 +1768,13 @@ or 0 * group by ({{ .by }}) (
 {{- end }}
 # A target that does not respond has only the labels of its scrape configuration. In a crash loop, each short run would restart
 # the wait. So the second part finds a target that keeps coming and going while none responds for half of the time. That leaves
-# out a single outage that is over, a young pod, and a CronJob.
+# out a single outage that is over, a young pod, and a CronJob. On hosts, a job shows by a last run that ended as planned.
 - alert: QuorateMetricsAbsent
   expr: |-
     {{- if .isPlain }}
     {{- include "quorate-sidecar.unresponsiveServices" (dict "up" (print "up" .podsWith) "by" (print .scope ", service") "labelled" "%s") | nindent 4 }}
+    and max by ({{ .scope }}, service) (max_over_time(quorate_ignored_change_timestamp_seconds{{ .podsWith }}rank="1"}[15m]))
+      <= max by ({{ .scope }}, service) (max_over_time(quorate_churn_timestamp_seconds{{ .podsWith }}rank="1",shard=""}[15m]))
     {{- else if .isInjected }}
     {{- $withWorkload := `label_replace(%s, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")` }}
     (

@@ -84,8 +84,8 @@ impl Platform {
     pub fn target_labels(self, target: &Target) -> String {
         let Target { service, machine, revision, .. } = target;
         let pod = match target.cron_run {
+            _ if self == Self::Hosts => format!("{service}-{machine}:9797"),
             Some(run) => format!("{service}-{}-x2k9q", 29_980_000 + run),
-            None if self == Self::Hosts => format!("{service}-{machine}:9797"),
             None => format!("{service}-5d4f6b7c{revision:02}-x2k9{machine}"),
         };
         let identity = format!(r#"pod="{pod}",instance="{service}-{machine}:9797""#);

@@ -38,11 +38,12 @@ struct Recording {
 impl Recording {
     fn new() -> Self {
         let mut service = Service::new(Setup { mode: RunMode::Exec, released: None }, SHORT_TTL);
-        let mut healthy = service.wait("all is well", is_healthy);
-        healthy.sort_by_key(|target| target.scrapes.as_ref().unwrap()[1].sum("is_leader{"));
+        let healthy = service.wait("all is well", is_healthy);
 
-        service.stop(1);
-        service.resign(0);
+        let leader = service.leader();
+        let standby = 1 - leader;
+        service.resign(standby);
+        service.crash(leader);
         let mut leaderless =
             service.wait("nobody leads", |_, all| is_leaderless(all) && all_show(all, "voter_up{", 3));
 
@@ -50,10 +51,10 @@ impl Recording {
         let mut no_quorum = service.wait("no voter responds", |_, all| all_show(all, "voter_up{", 0));
 
         Self {
-            leader: healthy.remove(1),
-            standby: healthy.remove(0),
-            leaderless: leaderless.remove(0),
-            no_quorum: no_quorum.remove(0),
+            leader: healthy[leader].clone(),
+            standby: healthy[standby].clone(),
+            leaderless: leaderless.remove(standby),
+            no_quorum: no_quorum.remove(standby),
         }
     }
 

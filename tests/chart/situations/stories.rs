@@ -18,7 +18,7 @@ pub const SHORT_TTL: Duration = Duration::from_secs(4);
 /// After so many minutes, the rules expect the standby and the program that they have seen.
 const WARM_UP_MINUTES: usize = 5;
 
-pub const CRON_JOB: &str = "A Kubernetes CronJob runs every minute.";
+pub const CRON_JOB: &str = "A cron job runs every minute.";
 pub const SURVIVED_RESTART: &str = "The only voter restarts, and the leader keeps its lease.";
 
 pub fn play(situation: &str, setup: Setup) -> Timeline {
@@ -84,6 +84,7 @@ fn replace(service: &mut Service, machine: usize, start: fn(&mut Service, usize)
 fn cron_job(setup: Setup) -> Timeline {
     let voters = Voters::warmed_up(3, TTL);
     let folder = tempfile::tempdir().unwrap();
+    let is_before_0_5 = setup.released.is_some_and(|released| released.is_before_0_5);
     let run = |number: u32| {
         let name = format!("run-{number}");
         let done = folder.path().join(&name);
@@ -96,7 +97,9 @@ fn cron_job(setup: Setup) -> Timeline {
         let pod = launch.start();
         eventually("the job runs", || {
             let scrape = Scrape::of(&pod);
-            scrape.sum(r#"work_state{election="orders",state="ready"}"#) == 1 && scrape.sum("voter_up{") == 3
+            scrape.sum(r#"work_state{election="orders",state="ready"}"#) == 1
+                && scrape.sum("voter_up{") == 3
+                && (number == 0 || is_before_0_5 || scrape.sum("ignored_change_") > 0)
         });
         let scrapes = Some(Arc::new([Scrape::of(&pod), Scrape::of(&pod)]));
         fs::write(done, "").unwrap();
