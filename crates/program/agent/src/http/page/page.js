@@ -145,7 +145,7 @@ const workProblem = (status) => {
 // any other candidate may lead.
 const showCandidates = ({ identity, candidates = [] }, leading, works, isUnsure) => {
   const sorted = [...candidates].sort((a, b) => order.compare(a.identity, b.identity));
-  fill('candidates', sorted.map((one) => {
+  const rows = sorted.map((one) => {
     const role = leading(one.identity);
     const obstacle = role ? `${role}, but ${one.unable}` : `cannot lead: ${one.unable}`;
     const revision = one.revision && describeRevision(one.revision);
@@ -159,7 +159,10 @@ const showCandidates = ({ identity, candidates = [] }, leading, works, isUnsure)
       one.address ?? '',
       String(one.priority),
     ];
-  }));
+  });
+
+  // A crashed process stays listed for a while next to its restarted namesake, which would look like two leaders.
+  fill('candidates', [...new Map(rows.map((row) => [JSON.stringify(row), row])).values()]);
 };
 
 const detail = (change) => {
