@@ -182,7 +182,13 @@ fn read_status_mask(process: &str, field: &str) -> u64 {
 /// Whether this process was started with this signal ignored, as by `nohup` with SIGHUP.
 #[must_use]
 pub fn is_ignored(signal: Signal) -> bool {
-    contains_signal(read_own_status_mask("SigIgn"), signal)
+    ignored_signals().any(|ignored| ignored == signal)
+}
+
+/// All signals that this process ignores, from a single read of `/proc`.
+pub(crate) fn ignored_signals() -> impl Iterator<Item = Signal> {
+    let mask = read_own_status_mask("SigIgn");
+    Signal::iterator().filter(move |&signal| contains_signal(mask, signal))
 }
 
 /// Whether another process ignores this signal now; `false` if that cannot be read.

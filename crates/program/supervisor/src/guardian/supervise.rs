@@ -59,8 +59,7 @@ impl Supervisor {
     /// The system has no descriptor left.
     pub(super) fn new() -> io::Result<Self> {
         let mut handled = SigSet::all();
-        let unhandled =
-            Signal::iterator().filter(|&signal| processes::is_ignored(signal)).chain(UNHANDLED_SIGNALS);
+        let unhandled = processes::ignored_signals().chain(UNHANDLED_SIGNALS);
         unhandled.for_each(|signal| handled.remove(signal));
         handled.add(Signal::SIGCHLD);
         handled.thread_set_mask()?;
