@@ -50,7 +50,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn lease_key_is_capped_to_ttl_or_deleted_if_stale(version) {
+    async fn lease_key_is_capped_to_ttl_or_deleted_if_stale_and_lasting(version) {
         let fixture = VoterFixture::joined(version).await;
         fixture.grant_and_observe(1).await;
         let key = fixture.scope.lease_key();
@@ -62,10 +62,29 @@ on_real_and_simulated! {
         }
         // Of a record in the memory, and of one of format 1.
         for stale in [format!("quorate2:{:032x}", 2), Ballot(2).to_string()] {
-            fixture.redis(&["SET", key, &stale, "PX", "60000"]);
-            assert_eq!(fixture.observe().await.key, LeaseKey::Free);
-            assert_eq!(fixture.redis(&["EXISTS", key]), "0");
+            for (expiry, exists) in [(["PX", "600000"].as_slice(), "1"), (&["PX", "3600000"], "0"), (&[], "0")] {
+                fixture.redis(&[&["SET", key, &stale], expiry].concat());
+                assert_eq!(fixture.observe().await.key, LeaseKey::Free);
+                assert_eq!(fixture.redis(&["EXISTS", key]), exists, "{expiry:?}");
+            }
         }
+    }
+}
+
+on_real_and_simulated! {
+    async fn lease_key_outlives_its_record_until_its_holder_releases(version) {
+        let fixture = VoterFixture::joined(version).await;
+        fixture.grant_and_observe(1).await;
+        let key = fixture.scope.lease_key();
+        fixture.redis(&["PEXPIRE", key, "600000"]);
+        fixture.redis(&["DEL", fixture.scope.memory_key()]);
+
+        assert_eq!(fixture.propose(2).await.key, LeaseKey::Free);
+        assert_eq!(fixture.release(2).await, VoterResponse::Released);
+        assert_eq!(fixture.redis(&["EXISTS", key]), "1");
+
+        assert_eq!(fixture.release(1).await, VoterResponse::Released);
+        assert_eq!(fixture.redis(&["EXISTS", key]), "0");
     }
 }
 
@@ -116,7 +135,7 @@ on_real_and_simulated! {
         assert_eq!((forgot.seen.holder, forgot.seen.version, forgot.seen.released), (None, 0, true));
         assert_eq!((forgot.memory.highest, forgot.memory.longest_ttl), (101, TTL), "as hints");
         assert_eq!((forgot.memory.has_floor, forgot.memory.waited), (false, Duration::ZERO));
-        assert_eq!(fixture.redis(&["EXISTS", fixture.scope.lease_key()]), "0", "the forgotten holder's key is deleted");
+        assert_eq!(fixture.redis(&["EXISTS", fixture.scope.lease_key()]), "1", "the forgotten holder may still work");
         assert_eq!(fixture.field(":voters"), "1 a,b,c", "kept where it survived");
     }
 }

@@ -48,7 +48,7 @@ on_real_and_simulated! {
         assert_eq!(claims_needed(&fixture, &fixture.scope).await, Some(3));
         let fields = [":voter", ":voters", ":highest", ":told", ":floor", "=orders", ":idle"].map(|name| fixture.field(name));
         assert_eq!(fields, ["b", "1 a,b,c", &term, "10000", "", "", ""]);
-        assert_eq!(fixture.lease(), "");
+        assert_ne!(fixture.lease(), "", "the stale key is left to expire");
     }
 }
 

@@ -188,9 +188,10 @@ function operations.confirm(request, record, key, ballot, term, ttl)
   return 'confirmed\t' .. voter.whole(record.term)
 end
 
-function operations.release(request, record, key, ballot, channel)
+function operations.release(request, record, _, ballot, channel)
   local is_held = record.holder == ballot and not record.released
-  if key == 'holder' and record.holder == ballot then
+  -- The key may have outlived its record.
+  if redis.pcall('GET', request.lease_key) == records.lease_value({holder = ballot}) then
     redis.call('DEL', request.lease_key)
   end
   if is_held then

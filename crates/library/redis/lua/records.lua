@@ -75,7 +75,8 @@ function records.lease_value(record)
   return record.lease_value or 'quorate2' .. string.sub(record.holder, 8)
 end
 
--- The lease key: 'free', 'holder' or 'foreign'. A key of Quorate that does not match the record is stale, and is deleted.
+-- The lease key: 'free', 'holder' or 'foreign'. A key of Quorate that does not match the record is stale, and counts as free.
+-- It is left to expire: its holder may still work, as after a backup, and the key keeps Redlock clients out.
 function records.classify_lease_key(request, record)
   local value = redis.pcall('GET', request.lease_key)
   if not value then
@@ -91,7 +92,11 @@ function records.classify_lease_key(request, record)
     return 'holder'
   end
   if string.find(value, '^quorate2?:') then
-    redis.call('DEL', request.lease_key)
+    local left = redis.call('PTTL', request.lease_key)
+    if left < 0 or left > voter.MAX_TTL then
+      -- No lease lasts that long.
+      redis.call('DEL', request.lease_key)
+    end
     return 'free'
   end
   return 'foreign'

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_proto::whole_ms;
-use quorate_proto::{Ballot, LeaseKey};
+use quorate_proto::{Ballot, LeaseKey, MAX_TTL};
 
 use super::{RequestContext, Server};
 
@@ -23,12 +23,22 @@ impl StoredKey {
     pub(super) fn has_expired(self, server: &Server) -> bool {
         self.expires_ms.is_some_and(|expires| expires <= server.time_us / 1000)
     }
+
+    fn left(self, server: &Server) -> Option<Duration> {
+        self.expires_ms.map(|ms| Duration::from_millis(ms.saturating_sub(server.time_us / 1000)))
+    }
 }
 
 impl RequestContext<'_> {
-    /// Deletes a lease key of Quorate that does not match the record: it belonged to an earlier holder.
-    pub(super) fn drop_stale_key(&mut self, holder: Option<Ballot>) {
-        self.key = self.key.filter(|key| key.holder.is_none() || key.holder == holder);
+    /// Whether the key is Quorate's, and does not match the record. Such a key counts as free.
+    fn is_stale(&self, key: StoredKey) -> bool {
+        key.holder.is_some() && key.holder != self.memory.record_or_summary(self.caller.election).1.holder
+    }
+
+    /// Deletes a stale key that would outlast any lease. The holder of any other stale key may still work.
+    pub(super) fn drop_lasting_stale_key(&mut self) {
+        let expires_in_time = |key: StoredKey| key.left(self.server).is_some_and(|left| left <= MAX_TTL);
+        self.key = self.key.filter(|&key| expires_in_time(key) || !self.is_stale(key));
     }
 
     /// Shortens the holder's lease key to its ttl: after a clock step it may have more left.
@@ -48,9 +58,9 @@ impl RequestContext<'_> {
     }
 
     pub(super) fn lease_key(&self) -> LeaseKey {
-        let Some(StoredKey { holder, expires_ms }) = self.key else { return LeaseKey::Free };
-        let left = expires_ms.map(|ms| Duration::from_millis(ms.saturating_sub(self.server.time_us / 1000)));
-        match holder {
+        let Some(key) = self.key.filter(|&key| !self.is_stale(key)) else { return LeaseKey::Free };
+        let left = key.left(self.server);
+        match key.holder {
             Some(_) => LeaseKey::Holders { left: left.unwrap_or(Duration::MAX) },
             None => LeaseKey::Foreign { left },
         }

@@ -25,7 +25,7 @@ const UPTIME_MARGIN: Duration = Duration::from_secs(2);
 
 impl RequestContext<'_> {
     pub(super) fn execute(&mut self, operation: Operation) -> ModelReply {
-        self.drop_stale_key(self.memory.record_or_summary(self.caller.election).1.holder);
+        self.drop_lasting_stale_key();
         self.release_if_expired();
         let (place, record) = self.memory.record_or_summary(self.caller.election);
         without_notification(match operation {

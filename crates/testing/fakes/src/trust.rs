@@ -1,6 +1,6 @@
 //! What a voter does differently if its server is trusted (protocol.md §10).
 
-use quorate_proto::{MAX_TTL, ServerRunId, TrustServers, observer_wait};
+use quorate_proto::{LeaseKey, MAX_TTL, ServerRunId, TrustServers, observer_wait};
 
 use super::operations::MAX_AHEAD_MS;
 use super::{RequestContext, Server, VoterModel};
@@ -47,6 +47,6 @@ impl RequestContext<'_> {
     /// Whether an observer may leave a mark on the held record. A server that goes back to older data would bring the
     /// mark back, so it is left only when the holder's lease key is gone.
     pub(super) fn may_mark_record(&self) -> bool {
-        self.trust == TrustServers::None || self.key.is_none_or(|key| key.holder.is_none())
+        self.trust == TrustServers::None || !matches!(self.lease_key(), LeaseKey::Holders { .. })
     }
 }
