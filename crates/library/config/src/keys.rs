@@ -140,7 +140,7 @@ pub const KEYS: &[Key] = &[
     key("timing.ttl", "`10s`", "`1s` to `10m`, whole milliseconds", |c| Some(duration_value(c.timing.core.ttl)),
         "The TTL: how long a lease lasts without renewal, and so about how long a failover takes. Change it by at most a factor of two at a time while candidates run").flag("--ttl", "DURATION"),
     key("timing.renewInterval", "L/5", "`10ms` to L/2", |c| Some(duration_value(c.timing.core.renew_interval)),
-        "Time between two renewals of the leader"),
+        "Time between two renewals of the leader. It is rounded to a multiple of `observeInterval`, and is at least that long"),
     key("timing.observeInterval", "L/20", "`10ms` to L/4", |c| Some(duration_value(c.timing.core.observe_interval)),
         "Time between two polls of a voter"),
     key("timing.voterTimeout", "L/20, at least `50ms`", "`10ms` to L/4", |c| Some(duration_value(c.timing.core.voter_timeout)),

@@ -131,7 +131,12 @@ impl Timing {
     pub(super) fn first_renewal(&self, now: Moment, ballot: Ballot) -> Moment {
         let turns = self.standby_interval.as_nanos() / self.observe_interval.as_nanos().max(1);
         let later = u32::try_from(ballot.0 % turns.max(1)).unwrap_or_default();
-        self.nearest_poll_time(now, self.renew_interval.saturating_sub(self.observe_interval * later))
+        self.renewal_time(now, self.renew_interval.saturating_sub(self.observe_interval * later))
+    }
+
+    /// When to renew about `after` from now: at the next poll at the earliest, because the nearest one may be past.
+    pub(super) fn renewal_time(&self, now: Moment, after: Duration) -> Moment {
+        self.nearest_poll_time(now, after.max(self.observe_interval / 2))
     }
 
     /// The regular polling instant that is nearest to `now` plus `after`.
@@ -172,6 +177,17 @@ mod tests {
         assert_eq!([0, 1, 2].map(|ballot| first(timing, ballot)), [timing.renew_interval; 3]);
         let of_many = [0, 1, 2, 3].map(|ballot| first(timing.for_election_count(10_000), ballot).as_millis());
         assert_eq!(of_many, [2000, 1500, 1000, 500]);
+    }
+
+    #[test]
+    fn short_renew_interval_renews_at_next_poll() {
+        let start = Moment::default();
+        for renew_interval in [10, 200, 249, 250].map(Duration::from_millis) {
+            let timing = Timing { renew_interval, ..Timing::from_ttl(Duration::from_secs(10)) };
+            for now in [0, 1, 499].map(|ms| start.plus(Duration::from_millis(ms))) {
+                assert_eq!(timing.first_renewal(now, Ballot(0)), start.plus(timing.observe_interval));
+            }
+        }
     }
 
     #[test]

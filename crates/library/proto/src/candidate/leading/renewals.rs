@@ -51,7 +51,7 @@ impl Renewals {
             // All elections of the process may have been brought forward to this instant: spread the next renewals.
             cx.timing().first_renewal(now, lease.ballot())
         } else {
-            cx.timing().nearest_poll_time(now, cx.timing().renew_interval)
+            cx.timing().renewal_time(now, cx.timing().renew_interval)
         };
         self.last = now;
         for voter in cx.voters.indices() {
