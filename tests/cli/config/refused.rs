@@ -113,6 +113,21 @@ fn invalid_voter_url_is_refused() {
 }
 
 #[test]
+fn pasted_command_is_neither_quoted_nor_translated() {
+    for (command, rule) in [
+        ("redis-cli -h host -a S3CRET --tls", "must not contain blanks"),
+        ("redis-cli -h host -a S3CRET=S3CRET", "must not contain blanks"),
+        ("redis-cli -h host -a S3CRET,S3CRET", "may be part of a password"),
+        ("redis-cli --tls -u redis://app:S3CRET@host:6379", "for TLS rediss://"),
+        ("redis://host:6379/0 -a S3CRET", "must not contain blanks"),
+    ] {
+        let printed = ConfigFixture::file("election: orders\n").variable("QUORATE_VOTERS", command).print();
+        printed.assert_refused_with(&["QUORATE_VOTERS", rule]);
+        assert!(!printed.err.contains("S3CRET") && !printed.err.contains("equivalent"), "{}", printed.err);
+    }
+}
+
+#[test]
 fn out_of_range_duration_is_refused() {
     for (key, value, fragments) in [
         ("ttl", "999ms", ["1s to 10m", "at least 1s"]),
@@ -315,8 +330,9 @@ fn conflicting_credentials_are_refused() {
         .assert_refused_with(&["current password"]);
     with("auth: {passwordFile: password, passwordEnv: P}\n", "redis://three")
         .assert_refused_with(&["keep one"]);
-    with("auth: {passwordEnv: P}\n", "redis://three")
-        .assert_refused_with(&["passwordEnv = \"P\"", "not set"]);
+    let printed = with("auth: {passwordEnv: S3CRET}\n", "redis://three").print();
+    printed.assert_refused_with(&["auth.passwordEnv", "quorate.yaml:", "not set"]);
+    assert!(!printed.err.contains("S3CRET"), "{}", printed.err);
     let text = format!("auth: {{passwordEnv: {PASSWORD}}}\n");
     with(&text, "redis://three").assert_refused_with(&["must be the name of an environment variable"]);
     for key in ["passwordFile", "previousPasswordFile"] {

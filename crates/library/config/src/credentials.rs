@@ -97,17 +97,16 @@ impl AuthSection<'_> {
         [file_key, key]: [&str; 2],
         entry: &SourcedValue,
     ) -> Result<Option<PasswordSource>, Problem> {
+        // Omit the value from the messages, because it may be the password itself.
         let problem = |rule, remedy: &str| Problem::new(self.name(key), rule, remedy).at(&entry.origin);
         let is_name = |c: char| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_';
         if !entry.value.chars().all(is_name) {
-            // Omit the value from the message, because it may be the password itself.
             let rule = "must be the name of an environment variable, of A to Z, 0 to 9 and `_`";
             return Err(problem(rule, "put the password into a variable and give its name here"));
         }
         match self.environment.text(&entry.value) {
             Some(_) => Ok(Some(PasswordSource::Env(entry.value.clone()))),
-            None => Err(problem("names a variable that is not set", &format!("set it, or use {file_key}"))
-                .with_value(&entry.value)),
+            None => Err(problem("names a variable that is not set", &format!("set it, or use {file_key}"))),
         }
     }
 

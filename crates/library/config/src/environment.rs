@@ -15,7 +15,7 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 
 use super::keys::{self, CONFIG_FILE_VARIABLE, KEYS, VOTER_LISTS};
-use super::masking::is_connection_string;
+use super::masking::{has_blanks, is_connection_string};
 use super::problem::{Origin, Problem, Problems};
 use super::service_flags;
 use super::values::Values;
@@ -161,7 +161,8 @@ fn may_split_password(list: &str) -> bool {
         entries.iter().enumerate().skip(1).filter(|(_, entry)| !entry.trim().is_empty() && !is_url(entry));
     pieces.any(|(index, _)| {
         let (before, rest) = entries.split_at(index);
-        before.iter().any(|entry| has_password(entry)) || rest.iter().any(|entry| entry.contains('@'))
+        before.iter().any(|entry| has_password(entry) || has_blanks(entry))
+            || rest.iter().any(|entry| entry.contains('@'))
     })
 }
 

@@ -16,7 +16,7 @@ pub fn masked(text: &str) -> Cow<'_, str> {
 /// parser does not help, because a raw `/`, `?` or `#` in a password makes the parser stop early.
 #[must_use]
 pub fn masked_url(text: &str) -> String {
-    if is_connection_string(text) {
+    if is_connection_string(text) || has_blanks(text) {
         return MASK.to_owned();
     }
     let (scheme, rest) = match text.split_once("://") {
@@ -52,6 +52,11 @@ pub fn masked_url(text: &str) -> String {
 /// Whether `text` has a password in the syntax of StackExchange.Redis: `host:6380,password=…,ssl=True`.
 pub(super) fn is_connection_string(text: &str) -> bool {
     text.split('?').next().unwrap_or_default().to_ascii_lowercase().contains("password=")
+}
+
+/// Whether `text` has several words. Any of them may be a password, as in `redis-cli -h HOST -a PASSWORD`.
+pub(super) fn has_blanks(text: &str) -> bool {
+    text.trim().contains(char::is_whitespace)
 }
 
 /// Whether the text before the first `/`, `?` or `#` is a host, with a port or without.

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use quorate_validation::SINGLE_VOTER_NAME;
 
+use super::masking::has_blanks;
 use super::problem::Origin;
 
 /// Separates the items of a list that is kept as one text. No name, path or word may have this character.
@@ -88,10 +89,10 @@ impl RawVoter {
     /// Parses a voter from `name=url`, or from a URL alone.
     pub(crate) fn from_pair(pair: &str, origin: &Origin) -> Self {
         let entry = |value: &str| SourcedValue { value: value.trim().to_owned(), origin: origin.clone() };
-        // A name contains neither "://" nor a comma. So the `=` in `redis://host?a=b` or in `host,password=…`
-        // does not end a name.
+        // A name contains no "://", comma or blank. So the `=` in `redis://host?a=b`, in `host,password=…`
+        // or in the password of a pasted command does not end a name.
         let entries = match pair.split_once('=') {
-            Some((name, url)) if !name.contains("://") && !name.contains(',') => {
+            Some((name, url)) if !name.contains("://") && !name.contains(',') && !has_blanks(name) => {
                 SourcedValues::from([("name", entry(name)), ("url", entry(url))])
             }
             _ => SourcedValues::from([("url", entry(pair))]),

@@ -51,7 +51,7 @@ impl Endpoint {
         if text.chars().any(|c| c.is_control() || c.is_whitespace()) {
             return invalid_url(
                 "must not contain blanks or control characters",
-                "percent-encode them, as %20",
+                "give only a URL, redis://host:port or for TLS rediss://host:port, and write a blank in it as %20",
             );
         }
         group::parse(text).unwrap_or_else(|| Self::parse_single_server(text))

@@ -17,7 +17,8 @@ pub(super) fn strip_quotes(text: &str) -> &str {
 
 /// Suggests the URL to write, if an invalid text matches the address syntax of another Redis client.
 pub(super) fn advice(text: &str) -> Option<InvalidText> {
-    if text.is_empty() || text.len() > MAX_BYTES_FOR_URL_SUGGESTION {
+    // A text with blanks may be a command line, whose options such as `--tls` a guess would drop.
+    if text.is_empty() || text.len() > MAX_BYTES_FOR_URL_SUGGESTION || text.contains(char::is_whitespace) {
         return None;
     }
     let is_scheme = |word: &str| word.bytes().all(|b| b.is_ascii_alphanumeric() || b"+-".contains(&b));
