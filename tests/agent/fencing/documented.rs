@@ -1,11 +1,14 @@
 //! The other tests run every example that docs/libraries/fencing.md shows.
 
 use std::fs;
-use std::process::Command;
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Command, Stdio};
 
+use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::manual::DocumentedOutput;
+use quorate_testkit::process::Process;
 
-use crate::fencing::resource::example;
+use crate::fencing::resource::{Postgres, Resource, example};
 
 #[test]
 fn fencing_guide_snippets_come_from_tested_examples() {
@@ -49,4 +52,28 @@ fn file_example_output_matches_guide() {
     shell.args(["-c", &format!("exec 2>&1\n{}", shown.commands())]).env("TMPDIR", folder.path());
     let output = shell.current_dir(env!("CARGO_MANIFEST_DIR")).output().unwrap();
     shown.assert_matches(&String::from_utf8(output.stdout).unwrap());
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn postgresql_claim_succeeds_after_leader_is_cut_off_in_transaction() {
+    let guide = fs::read_to_string("docs/libraries/fencing.md").unwrap();
+    let sql = |start: &str, term: &str| {
+        guide[guide.find(start).unwrap()..].split('`').next().unwrap().replace(":term", term)
+    };
+    let database = Postgres::start();
+    assert!(database.psql(&["-c", "CREATE TABLE leader AS SELECT 10::bigint AS fence"]));
+
+    let link = Forwarder::to(database.port());
+    let mut psql = Command::new("psql");
+    psql.args(["-XqAt", "-v", "ON_ERROR_STOP=1", "-p", &link.port().to_string()])
+        .envs(database.environment());
+    let mut leader = Process(psql.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap());
+    writeln!(leader.stdin.as_mut().unwrap(), "{}", sql("BEGIN;", "10")).unwrap();
+    let row = BufReader::new(leader.stdout.as_mut().unwrap()).lines().next();
+    assert_eq!(row.unwrap().unwrap(), "1");
+    link.cut();
+
+    let claim = format!("SET lock_timeout = '40s'; {}", sql("UPDATE leader", "11"));
+    assert!(database.psql(&["-c", &claim]), "the former leader still locks the fence");
 }

@@ -8,7 +8,7 @@ use std::process::{Child, Command, Output, Stdio};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_local_redis::LocalServer;
+use quorate_local_redis::{LocalServer, ReservedPort};
 use quorate_testkit::Version;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::forwarder::Forwarder;
@@ -89,10 +89,11 @@ impl DelayedWrite {
     }
 }
 
-/// A server of Debian's package, at a Unix socket.
+/// A server of Debian's package, on a local port.
 pub struct Postgres {
     server: Process,
-    directory: TempDir,
+    port: ReservedPort,
+    _directory: TempDir,
 }
 
 impl Postgres {
@@ -118,15 +119,28 @@ impl Postgres {
         let made = run("initdb").arg("-D").arg(&data).args(["-A", "trust", "-N", "-U", "tester"]).status();
         assert!(made.unwrap().success(), "initdb failed");
         let mut server = run("postgres");
-        server.arg("-D").arg(&data).arg("-k").arg(directory.path()).args(["-h", "", "-F"]);
-        let postgres = Self { server: Process(server.spawn().unwrap()), directory };
+        let port = ReservedPort::new().unwrap();
+        server.arg("-D").arg(&data).args([
+            "-k",
+            "",
+            "-h",
+            "127.0.0.1",
+            "-F",
+            "-p",
+            &port.number().to_string(),
+        ]);
+        let postgres = Self { server: Process(server.spawn().unwrap()), port, _directory: directory };
         let table = std::fs::read_to_string(example("postgresql.sql")).unwrap();
         eventually("it answers", || postgres.psql(&["-c", "SELECT 1"]));
         assert!(postgres.psql(&["-v", "ON_ERROR_STOP=1", "-c", &table]));
         postgres
     }
 
-    fn psql(&self, arguments: &[&str]) -> bool {
+    pub fn port(&self) -> u16 {
+        self.port.number()
+    }
+
+    pub fn psql(&self, arguments: &[&str]) -> bool {
         let output =
             Command::new("psql").args(["-X", "-q"]).args(arguments).envs(self.environment()).output();
         output.unwrap().status.success()
@@ -171,8 +185,12 @@ impl Resource for Postgres {
     }
 
     fn environment(&self) -> Vec<(&'static str, String)> {
-        let here = self.directory.path().to_str().unwrap().to_owned();
-        vec![("PGHOST", here), ("PGUSER", "tester".to_owned()), ("PGDATABASE", "postgres".to_owned())]
+        vec![
+            ("PGHOST", "127.0.0.1".to_owned()),
+            ("PGPORT", self.port().to_string()),
+            ("PGUSER", "tester".to_owned()),
+            ("PGDATABASE", "postgres".to_owned()),
+        ]
     }
 
     fn send_late(&self, term: u64, value: u64) -> DelayedWrite {
