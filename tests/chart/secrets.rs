@@ -87,3 +87,28 @@ fn unchanged_secret_causes_no_warning() {
         }
     }
 }
+
+#[test]
+fn template_in_secret_name_is_refused() {
+    let own_voter = "--set=voters[0].name=a,voters[0].url=rediss+sentinel://a/main,allowSingleVoter=true";
+    let sections =
+        ["bundledVoters", "auth", "tls", "voters[0].auth", "voters[0].sentinelAuth", "voters[0].tls"];
+    for helm in HELMS {
+        for section in sections {
+            let voters =
+                if section == "bundledVoters" { "--set=bundledVoters.enabled=true" } else { own_voter };
+            let render = |name: &str| {
+                template(helm, &chart(), &[voters, &format!("--set-literal={section}.existingSecret={name}")])
+            };
+            let error = render("{{ .Release.Name }}-redis").unwrap_err();
+            assert!(error.contains("existingSecret") && error.contains("pattern"), "{section}: {error}");
+            assert!(render("redis.shop-1").unwrap().contains("secretName: redis.shop-1"), "{section}");
+        }
+    }
+}
+
+#[test]
+fn secret_name_that_is_invalid_yaml_does_not_drop_login() {
+    let values = "--set=bundledVoters.enabled=true,bundledVoters.existingSecret=@redis";
+    assert!(template("helm-4", &chart(), &[values]).is_err());
+}

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::harness::{BUNDLED_VOTERS, HELMS, chart, object, tool};
+use super::harness::{BUNDLED_VOTERS, HELMS, chart, object, render_with_bundled_voters, tool};
 use super::platforms::render_validated;
 
 fn bundled(helm: &str, mut values: Value) -> Vec<Value> {
@@ -121,5 +121,14 @@ fn notes_show_next_step_and_warnings() {
     let warned = notes("terminationGracePeriodSeconds=10,service.type=NodePort,resources.limits.cpu=1");
     for words in ["less than the 35", "service.type has no effect", "a throttled leader may lose its lease"] {
         assert!(warned.contains(words), "{warned}");
+    }
+}
+
+#[test]
+fn null_alerts_value_overrides_nothing() {
+    let values = "--set=prometheusRule.enabled=true,bundledVoters.existingSecret=own";
+    for helm in HELMS {
+        let with_null = render_with_bundled_voters(helm, &[values, "--set=prometheusRule.alerts=null"]);
+        assert_eq!(with_null, render_with_bundled_voters(helm, &[values]));
     }
 }

@@ -97,7 +97,7 @@
 {{- range $group := last . -}}
   {{- $rules := list -}}
   {{- range include "quorate.alerts" $root | fromYamlArray -}}
-    {{- $own := get $root.Values.prometheusRule.alerts .name | default dict -}}
+    {{- $own := get (default dict $root.Values.prometheusRule.alerts) .name | default dict -}}
     {{- if and (get $group (default "candidates" .about)) (dig "enabled" (not (has .name (default list $group.offByDefault))) $own) -}}
       {{- $rules = append $rules (include "quorate.alert" (dict "root" $root "group" $group "alert" . "own" $own)) -}}
     {{- end -}}

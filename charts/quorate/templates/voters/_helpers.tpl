@@ -75,7 +75,7 @@ previousPassword: {{ default (randAlphaNum 32 | b64enc) (ternary $password $prev
 
 {{/* The Secret and user of the bundled voters. Returns YAML. */}}
 {{- define "quorate.bundledAuth" -}}
-existingSecret: {{ default (printf "%s-voters" (include "quorate.fullname" .)) .Values.bundledVoters.existingSecret }}
+existingSecret: {{ default (printf "%s-voters" (include "quorate.fullname" .)) .Values.bundledVoters.existingSecret | trim | quote }}
 username: quorate
 passwordKey: password
 previousPasswordKey: previousPassword
