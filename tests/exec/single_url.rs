@@ -89,7 +89,7 @@ fn check_explains_growing_from_one_voter_to_three() {
     };
     let text = check(&[]);
     assert!(text.contains("keep the name a for this server, and give it as formerVoters"), "{text}");
-    assert!(!text.contains("restart this voter"), "{text}");
+    assert!(text.contains("If the client is a mistake, stop it and delete Quorate's data"), "{text}");
     let text = check(&[&format!("--former-voter=c={}", voters.servers[2].url())]);
     assert!(text.contains("call this server a, so give it that name in formerVoters"), "{text}");
 }
