@@ -4,7 +4,9 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_supervisor::gate::health::{HealthCheck, HealthPort, HealthRequest, HealthTarget, Probe};
+use quorate_supervisor::gate::health::{
+    EarlyCheckMode, HealthCheck, HealthPort, HealthRequest, HealthTarget, Probe,
+};
 
 use super::flags::{parse_duration, parse_positive_duration};
 use super::since::SINCE_0_3;
@@ -65,7 +67,7 @@ impl HealthFlags {
             timeout: self.timeout,
             failures: self.failures,
             start_period: self.start_period,
-            has_early_checks: true,
+            early_checks: EarlyCheckMode::Independent,
         })
     }
 }

@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::time::Duration;
 
 use quorate_local_redis::ReservedPort;
-use quorate_testkit::candidate::{Agent, count, eventually, leader_and_standby, throughout};
+use quorate_testkit::candidate::{Agent, boot_time, count, eventually, leader_and_standby, throughout};
 
 use crate::LONG_TTL;
 use crate::harness::ExecFixture;
@@ -111,20 +111,61 @@ fn readiness_needs_probe_despite_passing_health_check() {
 }
 
 #[test]
-fn set_runs_network_health_checks_early_but_not_commands() {
+#[ignore = "slow"]
+fn early_checks_of_cheap_command_stay_frequent() {
     let fixture = ExecFixture::new(LONG_TTL);
-    let start = |check: &str| {
-        fixture.launch("one", &[check, LONG_HEALTH_INTERVAL], WORK_SCRIPT).election("shard-{0..1}").start()
-    };
-    let is_ready = |agent: &Agent| agent.code("/readyz?role=leader&election=shard-0") == 200;
-    let agent = start(&check(&fixture));
-    eventually("both run", || count(&agent.log(), "command started") == 2);
-    throughout(Duration::from_secs(1), || assert!(!is_ready(&agent) && !fixture.path("checks").exists()));
-    agent.terminate();
+    let _agent =
+        fixture.exec("one", &[&check(&fixture), LONG_HEALTH_INTERVAL, LONG_HEALTH_TIMEOUT], WORK_SCRIPT);
+    // If the delay kept doubling, the last check alone would take 102 s.
+    for checks in 1..=12 {
+        eventually("it checks again", || fixture.read_file("checks").lines().count() >= checks);
+    }
+}
 
+fn start_shards(fixture: &ExecFixture, options: &[&str], work: &str) -> Agent {
+    let options = [options, &[LONG_HEALTH_INTERVAL, LONG_HEALTH_TIMEOUT]].concat();
+    fixture.launch("one", &options, work).election("shard-{0..2}").start()
+}
+
+fn are_shards_ready(agent: &Agent) -> bool {
+    (0..3).all(|shard| agent.code(&format!("/readyz?role=leader&election=shard-{shard}")) == 200)
+}
+
+#[test]
+fn set_runs_network_health_checks_early() {
+    let fixture = ExecFixture::new(LONG_TTL);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let agent = start(&format!("--health-tcp={}", listener.local_addr().unwrap()));
-    eventually("it is ready", || is_ready(&agent));
+    let check = format!("--health-tcp={}", listener.local_addr().unwrap());
+    let agent = start_shards(&fixture, &[&check], WORK_SCRIPT);
+    eventually("all are ready", || are_shards_ready(&agent));
+}
+
+#[test]
+#[ignore = "slow"]
+fn set_runs_at_most_one_early_health_command_per_second() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    let started_at = boot_time();
+    let agent = start_shards(&fixture, &[&check(&fixture)], WORK_SCRIPT);
+    eventually("six checks have run", || fixture.read_file("checks").lines().count() >= 6);
+    assert!(boot_time() >= started_at + Duration::from_secs(5));
+
+    fs::write(fixture.path("well"), "").unwrap();
+    eventually("all are ready", || are_shards_ready(&agent));
+}
+
+#[test]
+#[ignore = "slow"]
+fn restart_in_set_does_not_await_health_command() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    fs::write(fixture.path("well"), "").unwrap();
+    let work = "until rm end-$QUORATE_ELECTION 2>/dev/null; do sleep 0.05; done";
+    let agent = start_shards(&fixture, &[&check(&fixture), "--on-exit=restart"], work);
+    eventually("all are ready", || are_shards_ready(&agent));
+
+    fs::remove_file(fixture.path("well")).unwrap();
+    fs::write(fixture.path("end-shard-0"), "").unwrap();
+    eventually("it runs again", || count(&agent.log(), "command started") == 4);
+    eventually("all are ready again", || are_shards_ready(&agent));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! Each election has a gate and a task (`child`), which cost no process, thread or descriptor while no command runs.
 //! The tasks run on the main thread: the elections' thread must not start processes, which would inherit its priority.
 
+mod check_turns;
 mod child;
 mod follow;
 mod link;
@@ -22,6 +23,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
+use self::check_turns::TurnQueue;
 use self::child::ElectionCommand;
 pub use self::follow::{ParentRelayError, follow_parent};
 use crate::gate::runner::{CommandPlan, CpuQuotaScan, ExecOutcome};
@@ -67,6 +69,7 @@ impl CommandSet {
             guardians: watch::Sender::default(),
             signalled_guardians: Mutex::default(),
             quota_scan: Mutex::default(),
+            check_turns: TurnQueue::new(),
             outcome: OnceLock::new(),
         });
         let (new_command_sender, receiver) = mpsc::unbounded_channel();
@@ -96,6 +99,7 @@ struct SharedState {
     /// When a signal that may stop a command was last forwarded, and to which child processes.
     signalled_guardians: Mutex<Option<(Moment, BTreeSet<Pid>)>>,
     quota_scan: Mutex<CpuQuotaScan>,
+    check_turns: TurnQueue,
     /// The outcome of `exec`, set by the first command that makes `exec` exit.
     outcome: OnceLock<ExecOutcome>,
 }

@@ -49,6 +49,11 @@ pub trait Election: Send + Sync {
         acquire: Acquire,
         hold_at_least: Duration,
     ) -> LocalBoxFuture<'static, NotElectedReason>;
+
+    /// Completes when an early health check may start. Only the commands of a set have to take turns.
+    fn wait_for_check_turn(&self) -> LocalBoxFuture<'_, ()> {
+        Box::pin(std::future::ready(()))
+    }
 }
 
 /// The names by which a command's environment identifies its lease.

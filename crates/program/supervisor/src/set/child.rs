@@ -13,6 +13,7 @@ use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::{BoxFuture, OptionFuture};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use quorate_host::clock;
@@ -49,6 +50,8 @@ struct Child {
     lease: Option<(Term, Moment)>,
     /// The sender that confirms to the election that the work has stopped, once no process acts for the term any more.
     close_confirmation: Option<oneshot::Sender<()>>,
+    /// The child's place in the queue for early health checks.
+    check_turn: Option<BoxFuture<'static, ()>>,
     /// Whether the child has been asked to exit, because the election or this process is ending.
     is_exit_requested: bool,
     /// Whether the child can take no more work, because it has closed the connection, or its supervising process
@@ -175,8 +178,14 @@ impl ElectionCommand {
                 }
                 () = self.shared.shutdown.cancelled(), if !child.is_exit_requested => child.request_exit(),
                 _ = renewals.changed() => self.send_renewal(&mut child),
+                Some(()) = OptionFuture::from(child.check_turn.as_mut()) => {
+                    child.check_turn = None;
+                    child.link.send(&ToChild::CheckTurn);
+                }
             }
         }
+        // A place in the queue that is no longer polled would block the other commands.
+        child.check_turn = None;
         match status {
             Some(status) => self.finish(child, status).await,
             // The election has let the lease of a stuck command expire, and has ended.
@@ -207,6 +216,7 @@ impl ElectionCommand {
             started_at,
             lease: None,
             close_confirmation: None,
+            check_turn: None,
             is_exit_requested: false,
             is_gone: false,
             has_exited_unexpectedly: false,
@@ -278,6 +288,9 @@ impl ElectionCommand {
                 child.confirm_closed();
             }
             FromChild::Closed(_) => {}
+            FromChild::WantsCheckTurn => {
+                child.check_turn.get_or_insert_with(|| Box::pin(self.shared.check_turns.clone().wait()));
+            }
             FromChild::Exiting(outcome) => child.outcome = Some(outcome),
         }
     }

@@ -18,6 +18,7 @@ use quorate_work_contract::Margins;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
+use super::check_turns::TurnRelay;
 use super::link::{ChildOutcome, ChildSettings, FromChild, Link, ToChild};
 use super::relayed::RelayedLeadership;
 use crate::gate::runner::{self, Acquire, CpuQuotaSource, ExecOutcome, NotElectedReason, Report};
@@ -67,6 +68,7 @@ pub async fn follow_parent(
 struct ParentElection {
     leadership: Arc<RelayedLeadership>,
     reports: mpsc::UnboundedSender<Report>,
+    check_turns: Arc<TurnRelay>,
 }
 
 impl Election for ParentElection {
@@ -82,6 +84,10 @@ impl Election for ParentElection {
     /// Never completes, because the candidates of a set wait to be elected without a timeout.
     fn acquire_failure(&self, _: Acquire, _: Duration) -> LocalBoxFuture<'static, NotElectedReason> {
         Box::pin(std::future::pending())
+    }
+
+    fn wait_for_check_turn(&self) -> LocalBoxFuture<'_, ()> {
+        Box::pin(self.check_turns.wait())
     }
 }
 
@@ -103,6 +109,7 @@ struct ParentRelay {
     /// The runner's reports. The channel needs no bound: each report follows a process exit or a health
     /// check, and is read promptly.
     reports: mpsc::UnboundedReceiver<Report>,
+    check_turns: Arc<TurnRelay>,
     outcome: oneshot::Receiver<ExecOutcome>,
 }
 
@@ -116,7 +123,12 @@ impl ParentRelay {
         let leadership = Arc::new(RelayedLeadership::new(lease_name, margins));
         let shutdown = CancellationToken::new();
         let (sender, reports) = mpsc::unbounded_channel();
-        let election = Box::new(ParentElection { leadership: Arc::clone(&leadership), reports: sender });
+        let check_turns = Arc::new(TurnRelay::default());
+        let election = Box::new(ParentElection {
+            leadership: Arc::clone(&leadership),
+            reports: sender,
+            check_turns: Arc::clone(&check_turns),
+        });
         // Raise the priority of this thread. The runner's thread inherits the priority.
         plan.task.nice = processes::raise_priority();
         let _raised = processes::replace_open_files_limit(open_files_limit);
@@ -135,6 +147,7 @@ impl ParentRelay {
             term: None,
             pending_gate_close: None,
             reports,
+            check_turns,
             outcome,
         })
     }
@@ -164,6 +177,7 @@ impl ParentRelay {
                         self.link.send(&FromChild::Report(Report::Preparing(true)));
                     }
                 }
+                () = self.check_turns.requested.notified() => self.link.send(&FromChild::WantsCheckTurn),
                 signal = stops.next() => {
                     if std::mem::replace(&mut was_signalled, true) {
                         std::process::exit(128 + signal as i32);
@@ -212,6 +226,7 @@ impl ParentRelay {
                 self.renew(until);
             }
             Some(&ToChild::Stop(reason)) => self.stop(reason),
+            Some(ToChild::CheckTurn) => self.check_turns.granted.notify_waiters(),
             Some(ToChild::End) => self.shutdown.cancel(),
             // `Begin` is sent only once, and `follow_parent` has already read it.
             Some(ToChild::Begin(_)) => {}

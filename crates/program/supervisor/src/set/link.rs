@@ -35,6 +35,8 @@ pub(super) enum ToChild {
     },
     /// The command must stop acting for the term.
     Stop(#[serde(with = "end_reason")] EndReason),
+    /// The response to [`FromChild::WantsCheckTurn`]: one early health check may start now.
+    CheckTurn,
     /// The election or the parent ends: the child has to stop its command, and exit.
     End,
 }
@@ -59,6 +61,8 @@ pub(super) enum FromChild {
     Report(Report),
     /// The work has stopped: no process acts for this term any more.
     Closed(Term),
+    /// An early health check waits for its turn.
+    WantsCheckTurn,
     /// The last message: why the child exits.
     Exiting(ChildOutcome),
 }

@@ -42,7 +42,18 @@ pub struct HealthCheck {
     /// Failures within this time after the start of the work do not count, unless a check has succeeded before.
     pub start_period: Duration,
     /// Whether new work is also checked between the intervals, so that it gets ready sooner.
-    pub has_early_checks: bool,
+    pub early_checks: EarlyCheckMode,
+}
+
+/// When new work is checked between the intervals.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum EarlyCheckMode {
+    /// Only the regular checks run.
+    Off,
+    /// Each early check runs as soon as its delay has passed.
+    Independent,
+    /// Each early check also waits for its turn among the commands of a set.
+    InTurns,
 }
 
 /// Shows only the kind and the address, because a command line, a path, a query or a header may contain a secret.
@@ -79,21 +90,24 @@ impl HealthCheck {
     }
 
     /// Returns the reason once too many checks in a row have failed. Calls `on_pass` for each check that passes.
+    /// Awaits `wait_for_turn` before each early check in the mode [`EarlyCheckMode::InTurns`].
     pub(in crate::gate) async fn until_unhealthy(
         &self,
         probe_runner: &ProbeRunner,
         on_pass: impl Fn(),
+        wait_for_turn: impl AsyncFn(),
     ) -> String {
         let election = &probe_runner.election;
         let mut is_starting = true;
         let mut prober = self.prober(probe_runner);
         let started_at = clock::now().at;
-        let mut early_checks = self.has_early_checks.then(|| EarlyChecks::new(self, probe_runner));
+        let mut early_checks =
+            (self.early_checks != EarlyCheckMode::Off).then(|| EarlyChecks::new(self, probe_runner));
         loop {
             let next_check = tokio::time::sleep(self.interval);
             // The timeout cancels a running early check, so that it neither delays nor overlaps the regular one.
             if let Some(early) = &mut early_checks
-                && tokio::time::timeout(self.interval, early.wait_until_passed()).await.is_ok()
+                && tokio::time::timeout(self.interval, early.wait_until_passed(&wait_for_turn)).await.is_ok()
             {
                 early_checks = None;
                 on_pass();

@@ -11,7 +11,7 @@ use quorate_proto::{Moment, whole_ms};
 use tokio::sync::oneshot;
 
 use super::handler::{ProbeResult, ProbeRunner};
-use super::health::HealthCheck;
+use super::health::{EarlyCheckMode, HealthCheck};
 use crate::gate::children::{ChildStarter, Children};
 use crate::gate::helper::HelperRunner;
 use crate::gate::runner::Backoffs;
@@ -76,7 +76,7 @@ impl WorkerHealth {
         let Self { check, host, backoff, task } = self;
         let mut backoff = Backoffs::new(backoff).health;
         // No start period is needed: failures count only after a first success, so the worker may take any time to start.
-        let check = HealthCheck { start_period: Duration::ZERO, has_early_checks: false, ..check };
+        let check = HealthCheck { start_period: Duration::ZERO, early_checks: EarlyCheckMode::Off, ..check };
         let election = elections.name();
         let helpers = HelperRunner { starter, task, environment: Vec::new() };
         let probe_runner = ProbeRunner { election: election.to_owned(), host, helpers };
@@ -85,7 +85,7 @@ impl WorkerHealth {
             tracing::info!(%election, "the worker is healthy: campaigning");
             elections.set_worker_healthy(true);
             let started_at = clock::now().at;
-            let why = check.until_unhealthy(&probe_runner, || ()).await;
+            let why = check.until_unhealthy(&probe_runner, || (), async || ()).await;
             let now = clock::now().at;
             let leads = elections.leads_any(now);
             elections.set_worker_healthy(false);

@@ -8,7 +8,7 @@ use quorate_proto::Term;
 use quorate_work_contract::WorkState;
 
 use super::Report;
-use crate::gate::health::HealthCheck;
+use crate::gate::health::{EarlyCheckMode, HealthCheck};
 
 /// Whether the current run of the command waits for its health check.
 #[derive(Default)]
@@ -28,7 +28,7 @@ impl FirstHealthCheckWait {
         let is_restart = term.is_some() && term == self.term;
         // A restart waits only if a check can be expected to pass soon. Otherwise work with short runs would hardly
         // ever be ready.
-        let is_waiting = !is_restart || self.has_passed && check.has_early_checks;
+        let is_waiting = !is_restart || self.has_passed && check.early_checks == EarlyCheckMode::Independent;
         *self = Self { is_waiting, has_passed: false, term, withheld_report: None };
     }
 

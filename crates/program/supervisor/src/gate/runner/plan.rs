@@ -8,7 +8,7 @@ use quorate_work_contract::Watchdog;
 use serde::{Deserialize, Serialize};
 
 use super::{Backoffs, Report, RoleHooks};
-use crate::gate::health::HealthCheck;
+use crate::gate::health::{EarlyCheckMode, HealthCheck};
 use crate::gate::lifecycle::Lifecycle;
 use crate::guardian::{CommandSpec, Isolation};
 
@@ -135,7 +135,9 @@ impl CommandPlan {
         if let Some(check) = &mut plan.health {
             check.replace_placeholder(ELECTION_PLACEHOLDER, election);
             // The commands of a set start together, and further processes could delay the renewals.
-            check.has_early_checks = check.shell_line().is_none();
+            if check.shell_line().is_some() {
+                check.early_checks = EarlyCheckMode::InTurns;
+            }
         }
         plan.lifecycle.replace_placeholder(ELECTION_PLACEHOLDER, election);
         plan

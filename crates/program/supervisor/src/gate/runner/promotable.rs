@@ -20,7 +20,7 @@ use super::spawner::Spawner;
 use super::work::{KILL_RETRY_INTERVAL, KillReason, ProcessTree};
 use super::{CommandPlan, ElectionLink, ExecOutcome, GateCommand, OnLost, Report, stops_standby};
 use crate::gate::fence::KillTimer;
-use crate::gate::health::HealthCheck;
+use crate::gate::health::{EarlyCheckMode, HealthCheck};
 use crate::guardian::CommandSpec;
 
 /// How long killed processes may take to exit before an error is logged, while the candidate holds no lease.
@@ -188,7 +188,7 @@ impl PromotableProcess {
         // Restart the health check without a start period, because the command has already had one.
         let check = self.plan.health.clone().map(|check| HealthCheck {
             start_period: Duration::ZERO,
-            has_early_checks: false,
+            early_checks: EarlyCheckMode::Off,
             ..check
         });
         self.health_failure = spawner.health_failure(check, None);

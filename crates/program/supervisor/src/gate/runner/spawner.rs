@@ -100,8 +100,10 @@ impl Spawner {
         let Some(check) = check else { return Box::pin(pending()) };
         let handlers = self.probe_runner(term);
         let link = Rc::clone(&self.link);
-        let on_pass = move || link.record_healthy(HealthEvidence::PassedCheck);
-        Box::pin(async move { check.until_unhealthy(&handlers, on_pass).await })
+        Box::pin(async move {
+            let on_pass = || link.record_healthy(HealthEvidence::PassedCheck);
+            check.until_unhealthy(&handlers, on_pass, || link.election.wait_for_check_turn()).await
+        })
     }
 
     /// Runs `postStart` and the probes, and reports the state of the work. Completes when the hook or a probe
