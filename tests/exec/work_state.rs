@@ -5,7 +5,7 @@ use std::io::{Write, read_to_string};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-use quorate_testkit::candidate::{eventually, leader_and_standby, throughout};
+use quorate_testkit::candidate::{Agent, eventually, leader_and_standby, throughout};
 use quorate_testkit::process::outcome;
 
 use crate::LONG_TTL;
@@ -142,4 +142,79 @@ fn unready_job_is_not_handed_over() {
     wait_until_eligible(&fixture, "standby");
     eventually("it runs", || !fixture.read_file("events").is_empty());
     throughout(Duration::from_secs(4), || assert_eq!(fixture.read_file("events"), "start\n"));
+}
+
+/// Asserts that the command and the route refuse to move `election` from `leader` to `target`, also in a dry run.
+fn assert_refused(fixture: &ExecFixture, leader: &Agent, election: &str, reason: &str) {
+    let post = |more| post_switchover(leader.address, &format!("target&election={election}{more}"));
+    eventually("a dry run is refused", || post("&dryRun=true").contains(reason));
+    let response = post("");
+    assert!(response.starts_with("HTTP/1.1 409") && response.contains(reason), "{response}");
+
+    for more in [&["--dry-run"][..], &[]] {
+        let mut command = quorate_with_long_timeout(
+            &["switchover", "--to=target", "--election", election],
+            &fixture.voters,
+        );
+        let message = outcome(command.args(more).output().unwrap()).unwrap_err();
+        assert!(message.contains(reason), "{message}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn switchover_refuses_holder_of_another_slot() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    let [leader, _target] = ["leader", "target"].map(|name| {
+        let agent = fixture.exec(name, &["--limit=2"], WORK_SCRIPT);
+        agent.wait_for_log("command started");
+        agent
+    });
+    assert_refused(&fixture, &leader, "orders", "it holds slot 1");
+    assert!(!leader.log().contains("command ended"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn switchover_refuses_member_only_for_shard_in_backoff() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    let options = [
+        "--health-cmd=test $QUORATE_IDENTITY/$QUORATE_ELECTION != target/shard-0",
+        "--health-interval=500ms",
+        "--health-timeout=1m",
+        "--health-start-period=0",
+        "--health-backoff=1h",
+    ];
+    let start = |name| fixture.launch(name, &options, WORK_SCRIPT).election("shard-{0..3}").start();
+    let target = start("target");
+    target.wait_for_log("the work is unhealthy");
+    let leader = start("leader");
+    eventually("it takes the shard", || leader.code("/readyz?role=leader&election=shard-0") == 200);
+    assert_refused(&fixture, &leader, "shard-0", "backoff");
+
+    for to in ["leader", "target"] {
+        eventually("another shard moves", || {
+            post_switchover(leader.address, &format!("{to}&election=shard-1")).starts_with("HTTP/1.1 200")
+        });
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn switchover_to_leader_ignores_status_of_crashed_namesake() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    // A real crash would leave a random ID. This one is listed first.
+    let crashed =
+        serde_json::json!({"identity": "one", "heartbeat": 7, "leads": true, "work": {"leads": []}});
+    let notes = serde_json::json!([["0", crashed.to_string(), 9_999_999_999_999_u64]]).to_string();
+    for server in &fixture.voters.servers {
+        server.command(&["SET", "quorate:{orders}:notes:candidates", &notes]).unwrap();
+    }
+    let agent = fixture.exec("one", &[], WORK_SCRIPT);
+    eventually("it serves", || is_ready_leader(&agent));
+
+    let (code, message) = switch_over(&fixture, "one", &["--ready-timeout=20s"]);
+    assert!(code == Some(0) && message.contains("leads already"), "{message}");
+    let response = post_switchover(agent.address, "one");
+    assert!(response.starts_with("HTTP/1.1 200"), "{response}");
 }

@@ -424,6 +424,9 @@ impl Steering {
         self.view.begin_read(now, first_read_timeout(self.voter_timeout()));
         self.local.candidate.is_overloaded =
             self.is_election_set() && self.admission.load().renewal_delay.is_some();
+        if self.is_election_set() && self.work.is_some() {
+            self.local.refresh_backoffs(&self.entries, now);
+        }
         let note = self.local.note(self.note_ttl());
         let notified = std::mem::take(&mut self.pending_actions.must_notify_peers).then(|| self.audience());
         let switchover = requests.all().per_election_note(self.roster_store.topic(), now);

@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use self::cluster_mark::ClusterFingerprint;
 use self::work::{PublishedWorkState, WorkNote};
 use crate::churn::pods::PodNote;
+use crate::notes::digest::Digest;
 use crate::notes::shorten_to_fit;
 use crate::revision::{RevisionNote, RevisionStatus};
 
@@ -87,6 +88,11 @@ pub struct CandidateStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub(crate) pod: Option<PodNote>,
+    /// Elections of a set whose command waits for its backoff here. The list may be incomplete, and is `None` up to
+    /// Quorate 0.5.0. It is separate from `unable`, which applies to all elections of the set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
+    pub(crate) backoffs: Option<Box<[Digest]>>,
 }
 
 impl CandidateStatus {
@@ -130,7 +136,8 @@ impl CandidateStatus {
 
     /// Serializes the status, dropping the least important fields until it fits the voters' size limit.
     pub(crate) fn note(&self, ttl: Duration) -> Note {
-        let shorten: [fn(&mut Self); 10] = [
+        let shorten: [fn(&mut Self); 11] = [
+            |status| status.backoffs = None,
             |status| status.leads = None,
             |status| status.pod = None,
             |status| status.owner = None,
@@ -288,6 +295,14 @@ mod tests {
         assert_eq!(priorities(&roster, 0), [("a".to_owned(), 2), ("b".to_owned(), 1)]);
         roster.learn(now.plus(seconds(1)), &[]);
         assert_eq!(priorities(&roster, 6), [("b".to_owned(), 1)]);
+    }
+
+    #[test]
+    fn full_status_drops_backoffs_first() {
+        let without =
+            CandidateStatus { identity: "a".repeat(800), leads: Some(true), ..CandidateStatus::default() };
+        let with = CandidateStatus { backoffs: Some([Digest::of("shard-0"); 16].into()), ..without.clone() };
+        assert_eq!(CandidateStatus::read(&with.note(Duration::ZERO)), Some(without));
     }
 
     #[test]

@@ -185,6 +185,7 @@ pub(crate) async fn prepare(
     target::check_names(&candidates, &from, &request.to)?;
     let matching = target::probe_candidates(roster_store, roster.clone(), &request.to, ttl).await;
     let to = matching.choose(&from, &request.to)?;
+    target::check_can_take(&to, election)?;
     // A leader hands over only if the request names its term. A new leader must pass the same check as the
     // first: a lock, for instance, would neither hand over nor withdraw the request.
     let is_new_rival = |now: &Leader| {

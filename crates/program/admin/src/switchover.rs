@@ -104,12 +104,13 @@ pub async fn switch_over(
     let client = AdminClient::new(config).await;
     let request = SwitchoverRequest { to: to.to_owned(), by: operator_identity(), is_dry_run };
     let before = current_leader(&client).await.map_err(SwitchoverFailure::NoQuorum)?;
-    refuse_slot_holder(&client, before.as_ref(), to).await?;
     let ttl = config.timing.core.ttl;
     let read_leader = async {
         let successor = leader(&client.poll().await).filter(|now| Some(now) != before.as_ref())?;
-        // The chosen candidate may have taken another slot in the same failover.
-        refuse_slot_holder(&client, Some(&successor), to).await.is_ok().then_some(successor)
+        // The chosen candidate may have taken a slot in the same failover, too recently for its status to show it.
+        let slots = client.poll_slots().await;
+        let has_slot = slots.iter().filter_map(leader).any(|holder| holder.identity.as_deref() == Some(to));
+        (!has_slot).then_some(successor)
     };
     let begun =
         begin_switchover(&client.note_store, &client.election, ttl, before.clone(), read_leader, &request)
@@ -157,26 +158,6 @@ async fn current_leader(client: &AdminClient) -> Result<Option<Leader>, QuorumEr
         return Err(client.explain_no_quorum().await);
     }
     Ok(leader(&report))
-}
-
-/// Refuses a target that holds another slot of `exec --limit`. That process would not take this slot, and the
-/// leader would stop for nothing.
-async fn refuse_slot_holder(
-    client: &AdminClient,
-    present: Option<&Leader>,
-    to: &str,
-) -> Result<(), SwitchoverFailure> {
-    let is_chosen = |leader: &Leader| leader.identity.as_deref() == Some(to);
-    if present.is_none_or(is_chosen) {
-        return Ok(());
-    }
-    let slots = client.poll_slots().await;
-    let mut others = slots.iter().enumerate().skip(1);
-    let Some((slot, _)) = others.find(|(_, report)| leader(report).as_ref().is_some_and(is_chosen)) else {
-        return Ok(());
-    };
-    let why = format!("it holds slot {slot} of this name; choose a process that waits for a slot");
-    Err(SwitchoverFailure::Refused(SwitchoverError::Unable { identity: to.to_owned(), why }))
 }
 
 /// How the switchover has ended, and who leads now. `None` if nobody has taken over.
@@ -285,13 +266,8 @@ async fn wait_for_work(
         return WorkOutcome::Ready;
     }
     let roster_store = &RosterStore::for_leader(&client.note_store, Some(next)).await;
-    let awaited = AwaitedWork {
-        roster_store,
-        election: &client.election,
-        candidate: &chosen.id,
-        term: next.term,
-        is_new,
-    };
+    let awaited =
+        AwaitedWork { roster_store, election: &client.election, candidate: &chosen.id, leader: next, is_new };
     let still_leads = || async {
         let report = client.poll().await;
         leader(&report).map_or_else(|| may_have_leader(&report), |leader| leader.term == next.term)

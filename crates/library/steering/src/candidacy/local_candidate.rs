@@ -9,6 +9,7 @@ use quorate_redis::Note;
 use quorate_runtime::{CandidateInfo, SteeringHandle};
 
 use super::obstacle::Obstacle;
+use crate::notes::digest::Digest;
 use crate::placement::SteeringEntries;
 use crate::roster::{CandidateStatus, NOTES_VERSION, note_name};
 
@@ -19,6 +20,8 @@ const SLOW_POLL_THRESHOLD: u32 = 4;
 /// How long a new candidate waits before reporting that it lacks a quorum or does not campaign. Both are normal
 /// at first: it has published its status only once, and a program joins an election before it campaigns.
 const STARTUP_GRACE_PERIOD: Duration = Duration::from_millis(500);
+/// How many backoffs a status lists. Each takes 16 bytes, so they fill at most a quarter of its 1,000 bytes.
+const MAX_LISTED_BACKOFFS: usize = 15;
 
 /// The priority of a candidate, and when it takes the leadership back from a lower priority.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -143,6 +146,20 @@ impl LocalCandidate {
         shared.unable = unable;
         shared.wants_back = wants_back;
         has_changed
+    }
+
+    /// Updates the list of elections whose command waits for its backoff. A change needs no write of its own,
+    /// because a switchover asks its target for a new status.
+    pub(crate) fn refresh_backoffs(&mut self, entries: &SteeringEntries, now: Moment) {
+        let waiting = entries.iter().filter(|entry| {
+            matches!(
+                Obstacle::in_election(entry, true, now),
+                Some(Obstacle::WorkFailed | Obstacle::CommandEnded)
+            )
+        });
+        let elections = waiting.map(|entry| Digest::of(&entry.handle.candidate_info().election));
+        let listed: Box<[_]> = elections.take(MAX_LISTED_BACKOFFS).collect();
+        self.candidate.backoffs = (!listed.is_empty()).then_some(listed);
     }
 
     /// The obstacle that applies to all elections: a quorum of voters is unreachable or too slow.

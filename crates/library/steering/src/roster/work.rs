@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use quorate_proto::Term;
+use quorate_redis::{MAX_SLOTS, slot_name};
 use quorate_runtime::WorkState;
 use serde::{Deserialize, Serialize};
 
@@ -77,6 +78,14 @@ impl WorkNote {
 
     pub(crate) fn is_leading(&self) -> bool {
         !self.leads.is_empty()
+    }
+
+    /// The slot of `exec --limit` that the candidate holds under this name, other than slot 0.
+    pub(crate) fn extra_slot(&self, name: &str) -> Option<usize> {
+        (1..MAX_SLOTS).find(|&slot| {
+            let election = Digest::of(&slot_name(name, slot));
+            self.leads.iter().any(|(led, ..)| *led == election)
+        })
     }
 
     pub(crate) fn listing(&self, election: &str, term: Term) -> PublishedWorkState {

@@ -9,6 +9,7 @@ use quorate_redis::Audience;
 use quorate_runtime::Leader;
 
 use super::refusal::SwitchoverError;
+use crate::notes::digest::Digest;
 use crate::pacing::{max_propagation_time, max_read_time};
 use crate::roster::store::RosterStore;
 use crate::roster::{CandidateStatus, Roster, member_id};
@@ -45,6 +46,18 @@ pub(super) fn check_names(
         _ if count(leader) == 0 => Err(SwitchoverError::UnsupportedByLeader(leader.to_owned())),
         _ => Ok(()),
     }
+}
+
+/// Refuses a target that is able to lead, but would not take this election. The leader would stop for nothing.
+pub(super) fn check_can_take(target: &CandidateStatus, election: &str) -> Result<(), SwitchoverError> {
+    let why = if let Some(slot) = target.work.as_ref().and_then(|work| work.extra_slot(election)) {
+        format!("it holds slot {slot} of this name; choose a process that waits for a slot")
+    } else if target.backoffs.as_ref().is_some_and(|backoffs| backoffs.contains(&Digest::of(election))) {
+        "its work for this election has failed or ended there, and its backoff is not over yet".to_owned()
+    } else {
+        return Ok(());
+    };
+    Err(SwitchoverError::Unable { identity: target.identity.clone(), why })
 }
 
 /// Asks the candidates with this identity to write their status again, including those that start meanwhile.

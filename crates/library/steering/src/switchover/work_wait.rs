@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use quorate_proto::Term;
 use quorate_runtime::{Leader, WorkState};
 
 use crate::revision::RevisionStanding;
@@ -55,9 +54,9 @@ pub async fn unready_leader(
     leader: &Leader,
 ) -> Option<CandidateStatus> {
     let candidates = roster_store.candidates().await;
-    let candidate = candidates.into_iter().find(|one| Some(&one.identity) == leader.identity.as_ref())?;
+    let candidate = CandidateStatus::for_leader(candidates.iter(), election, leader)?;
     let state = candidate.work.as_ref()?.awaited_state(election, leader.term);
-    (WorkOutcome::of(&candidate, state) != WorkOutcome::Ready).then_some(candidate)
+    (WorkOutcome::of(candidate, state) != WorkOutcome::Ready).then(|| candidate.clone())
 }
 
 /// Identifies the leadership whose work a caller waits for.
@@ -67,10 +66,10 @@ pub struct AwaitedWork<'a> {
     pub roster_store: &'a RosterStore,
     /// The name of the election.
     pub election: &'a str,
-    /// The [ID](crate::CandidateStatus::id) of the leader.
+    /// The [ID](crate::CandidateStatus::id) of the presumed leader. A namesake that lists the term takes its place.
     pub candidate: &'a str,
-    /// The leader's term.
-    pub term: Term,
+    /// The leader, with its term.
+    pub leader: &'a Leader,
     /// The term has only just begun, so a published status that omits the term may predate it.
     pub is_new: bool,
 }
@@ -90,7 +89,7 @@ impl AwaitedWork<'_> {
                 // has ended since.
                 let next = if still_leads().await { outcome.unwrap_or(last) } else { WorkOutcome::Ended };
                 if std::mem::replace(&mut last, next) != next {
-                    tracing::debug!(election = %self.election, term = self.term, outcome = ?next,
+                    tracing::debug!(election = %self.election, term = self.leader.term, outcome = ?next,
                         "steering: the awaited work has changed its state");
                 }
                 if !matches!(last, WorkOutcome::NotYet(_)) {
@@ -106,11 +105,13 @@ impl AwaitedWork<'_> {
 
     /// Reads the work's state from the leader's published status; `None` if the status does not cover this term yet.
     async fn read(self) -> Option<WorkOutcome> {
-        let candidates = self.roster_store.candidates().await;
-        let leader = candidates.iter().find(|one| one.id == self.candidate)?;
+        let mut candidates = self.roster_store.candidates().await;
+        // While no status lists the term, the first one with the leader's name counts.
+        candidates.sort_by_key(|one| one.id != self.candidate);
+        let leader = CandidateStatus::for_leader(candidates.iter(), self.election, self.leader)?;
         let Some(work) = &leader.work else { return Some(WorkOutcome::Ready) };
         let is_covered =
-            !self.is_new || work.listing(self.election, self.term) != PublishedWorkState::Missing;
-        is_covered.then(|| WorkOutcome::of(leader, work.awaited_state(self.election, self.term)))
+            !self.is_new || work.listing(self.election, self.leader.term) != PublishedWorkState::Missing;
+        is_covered.then(|| WorkOutcome::of(leader, work.awaited_state(self.election, self.leader.term)))
     }
 }

@@ -140,7 +140,7 @@ async fn work_outcome(
         return WorkOutcome::Ready;
     };
     let election = &entry.handle.candidate_info().election;
-    let awaited = AwaitedWork { roster_store, election, candidate: &chosen.id, term: next.term, is_new };
+    let awaited = AwaitedWork { roster_store, election, candidate: &chosen.id, leader: next, is_new };
     let still_leads = || {
         let leader = entry.handle.leader(clock::now().at);
         std::future::ready(leader.is_some_and(|leader| leader.term == next.term))
