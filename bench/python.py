@@ -167,8 +167,8 @@ def measure_threads(kind, url, turn, names):
 
 def compare(url, names):
     """Prints the times and rates of all kinds."""
-    print(f"\n| {names} names: take, release | locks | min | p50 | p99 | max | target | by 1 and 8 threads |")
-    print("|---|---|---|---|---|---|---|---|")
+    print(f"\n| {names} names: take, release | locks | p50 | p99 | by 1 and 8 threads |")
+    print("|---|---|---|---|---|")
     times, rates = {kind: [] for kind in KINDS}, {kind: [] for kind in KINDS}
     for turn in range(TURNS):
         for kind in KINDS:
@@ -179,7 +179,7 @@ def compare(url, names):
         middle, slow = (quantiles(columns, part) for part in (50, 99))
         by_one, by_threads = len(times[kind]) / sum(map(sum, columns)), statistics.median(rates[kind])
         speed = f"{by_one:.0f}, {by_threads:.0f} locks/s"
-        print(row(kind, len(times[kind]), "", middle, f"{slow} ms", "", "", speed))
+        print(row(kind, len(times[kind]), middle, f"{slow} ms", speed))
 
 
 def hold(kind, url):

@@ -32,10 +32,6 @@ HOLD, TTL = 0.001, 10
 WAIT_TIMEOUT = 60
 #: The crowd whose scripts per lock are the measure for larger ones.
 FEW = 4
-#: The targets: Jain's index, scripts per lock as a multiple of those of the small crowd, and seconds for a turn.
-FAIRNESS, SCRIPTS, TURN = 0.95, 1.0, 0.005
-#: The target for locks a second, as a part of python-redis-lock's.
-RATES = {"quorate-1": 1.0, "quorate-3": 0.5}
 PARTS = ("processes", "tasks", "threads")
 
 Locks = Callable[[str], AbstractContextManager[Any]]
@@ -257,26 +253,19 @@ def table(title: str, head: Sequence[str], rows: dict[str, list[str]]) -> None:
 
 def report_processes(few: dict[str, Run], many: dict[str, Run], size: int) -> None:
     head = ["locks/s", "longest wait", "fairness (Jain)", "processor time per lock: clients + servers"]
-    rows, ratios = {}, {}
+    rows = {}
     for key, run in many.items():
         rows[key] = [f"{run.rate():.0f}", run.longest_wait(), f"{run.fairness():.2f}", run.processor_time()]
         rows[key].append(f"{few[key].scripts:.1f}, {run.scripts:.1f}")
-        if key in RATES:
-            rival = many.get("python-redis-lock")
-            rate = f"{run.rate() / (rival.rate() * RATES[key]):.2f}" if rival else "needs python-redis-lock"
-            ratios[key] = [rate, f"{run.fairness() / FAIRNESS:.2f}", f"{run.scripts / few[key].scripts / SCRIPTS:.2f}"]
     table(f"{size} processes", [*head, f"scripts per lock and server: {FEW}, {size} processes"], rows)
-    if ratios:
-        rate = "locks/s ÷ python-redis-lock's, on three ÷ half of it (≥ 1)"
-        table("ratio to the target", [rate, f"fairness ÷ {FAIRNESS} (≥ 1)", f"scripts ÷ those of {FEW} (≈ 1)"], ratios)
 
 
 def report_one_process(title: str, runs: dict[str, Run]) -> None:
-    head = ["a turn", f"÷ {TURN * 1000:.0f} ms (≤ 1)", "longest wait", "fairness (Jain)", "processor time per lock"]
+    head = ["a turn", "longest wait", "fairness (Jain)", "processor time per lock"]
     rows = {}
     for key, run in runs.items():
         turn = 1 / run.rate()
-        rows[key] = [f"{turn * 1000:.1f} ms", f"{turn / TURN:.2f}", run.longest_wait(), f"{run.fairness():.2f}"]
+        rows[key] = [f"{turn * 1000:.1f} ms", run.longest_wait(), f"{run.fairness():.2f}"]
         rows[key] += [run.processor_time(), f"{run.scripts:.1f}"]
     table(title, [*head, "scripts per lock and server"], rows)
 

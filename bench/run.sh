@@ -7,8 +7,7 @@
 #   BENCH_EARLIER=FILE    bench-quorate of an earlier commit, with which idle elections are compared
 #   BENCH_GROUPS=N        groups of five servers at once, where quorums are lost
 #
-# Ends with 0 also where a figure misses what was asked for, which the table says; not where a leader was told to lead
-# past its validity.
+# Fails if a leader was told to lead past its validity, and never because a figure is slow.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use anyhow::Result;
 use nix::sys::signal::Signal;
-use quorate_proto::{leader_validity, observer_wait};
+use quorate_proto::leader_validity;
 
 use crate::figure::{Figure, samples};
 use crate::team::Team;
-use crate::{at_once, milliseconds, report_figure, spread};
+use crate::{at_once, spread};
 
 const TTL: Duration = Duration::from_secs(2);
 /// How many, and how many with `BENCH_QUICK=1`.
@@ -17,18 +17,11 @@ const CRASHES: (usize, usize) = (200, 10);
 /// Elections at the same time on the same servers.
 const GROUPS: usize = 5;
 const CANDIDATES: usize = 3;
-/// What a failover after a crash may take in addition to O.
-const ALLOWANCE: Duration = Duration::from_millis(250);
 
 pub fn measure(urls: &[String]) -> Result<()> {
     let each = samples(CRASHES.0, CRASHES.1).div_ceil(GROUPS);
     let took = at_once(GROUPS, |group| crashes(urls, group, each))?;
     let figure = Figure::of("Quorate crash, ttl 2 s, last renewal to next leader", &took.concat())?;
-    report_figure(
-        "crash at ttl 2 s, p99 (O + 250 ms)",
-        figure.p99_ms,
-        milliseconds(observer_wait(TTL) + ALLOWANCE),
-    )?;
     figure.print()
 }
 

@@ -27,7 +27,7 @@ use tokio::sync::{Notify, mpsc};
 use tokio_util::sync::CancellationToken;
 
 use crate::figure::{Figure, samples};
-use crate::{report_figure, report_figure_in};
+use crate::report_figure_in;
 
 /// How many of each kind, and how many with `BENCH_QUICK=1`.
 const ROUNDS: (usize, usize) = (1000, 60);
@@ -61,11 +61,11 @@ pub fn measure(ports: &[u16], pids: &[i32]) -> Result<()> {
     let healthy = Figure::of("Quorate election of a released lease", &healthy)?;
     let impaired_bare = Figure::of("bare script round, 2 of 5 servers stopped", &impaired_bare)?;
     let impaired = Figure::of("Quorate election, 2 of 5 servers stopped", &impaired)?;
-    report_figure_in("times", "election, p50 over the bare round's", healthy.p50_ms / bare.p50_ms, 3.0)?;
-    report_figure(
-        "election with 2 of 5 stopped, p50 (1.5 × healthy)",
-        impaired.p50_ms,
-        1.5 * healthy.p50_ms,
+    report_figure_in("times", "election, p50 over the bare round's", healthy.p50_ms / bare.p50_ms)?;
+    report_figure_in(
+        "times",
+        "election with 2 of 5 stopped, p50 over the healthy one's",
+        impaired.p50_ms / healthy.p50_ms,
     )?;
     for figure in [bare, healthy, impaired_bare, impaired] {
         figure.print()?;

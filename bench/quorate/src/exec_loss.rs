@@ -76,7 +76,7 @@ fn print_results(trials: &[Trial]) -> Result<()> {
         |trial: &&Trial| trial.acted_ms <= 0.0 || trial.reaped_ms.is_some_and(|reaped| reaped < 0.0);
     let late = trials.iter().filter(is_late).count();
     #[expect(clippy::cast_precision_loss, reason = "at most a few hundred")]
-    report_figure_in("trials", "exec, quorum lost: alive at until", late as f64, 0.0)?;
+    report_figure_in("trials", "exec, quorum lost: alive at until", late as f64)?;
     if late > 0 {
         bail!("{late} violations of safety");
     }

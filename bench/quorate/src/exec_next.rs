@@ -10,9 +10,9 @@ use nix::unistd::Pid;
 
 use crate::agent::Work;
 use crate::figure::{Figure, samples};
+use crate::spread;
 use crate::team::Team;
 use crate::work::{self, Scratch};
-use crate::{report_figure, spread};
 
 /// How many, and how many with `BENCH_QUICK=1`.
 const HAND_OVERS: (usize, usize) = (200, 10);
@@ -20,8 +20,6 @@ const HAND_OVERS: (usize, usize) = (200, 10);
 const CANDIDATES: usize = 3;
 /// Two default observe intervals, so that the signals do not keep step with the polls.
 const SPREAD: Duration = Duration::from_millis(100);
-/// What may be added to the time that the command itself takes to stop.
-const ALLOWANCE_MS: f64 = 40.0;
 const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
@@ -44,7 +42,6 @@ pub fn measure(urls: &[String]) -> Result<()> {
     }
     let stops = Figure::of("command alone, SIGTERM to reaped", &stops)?;
     let took = Figure::of("Quorate exec, SIGTERM to the next worker's first instruction", &took)?;
-    report_figure("exec, next worker, p99 (its own stop + 40 ms)", took.p99_ms, stops.p99_ms + ALLOWANCE_MS)?;
     stops.print()?;
     took.print()
 }

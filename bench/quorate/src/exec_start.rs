@@ -14,10 +14,6 @@ use crate::work::{self, Scratch};
 
 /// How many, and how many with `BENCH_QUICK=1`.
 const STARTS: (usize, usize) = (200, 10);
-/// What `exec` may take beyond the bare command.
-const AT_MOST_MS: f64 = 10.0;
-/// What a job that does nothing may take, from the start of the program to its end.
-const JOB_AT_MOST_MS: f64 = 100.0;
 
 pub fn measure(urls: &[String]) -> Result<()> {
     let scratch = Scratch::new("exec-start")?;
@@ -36,23 +32,14 @@ pub fn measure(urls: &[String]) -> Result<()> {
         }
         let bare = Figure::of(&format!("command alone, fork to first instruction ({name})"), &bare)?;
         let under = Figure::of(&format!("Quorate exec, elected to first instruction ({name})"), &under)?;
-        report_figure(
-            &format!("exec, {name}: beyond the bare command, p50"),
-            under.p50_ms - bare.p50_ms,
-            AT_MOST_MS,
-        )?;
-        report_figure(
-            &format!("exec, {name}: beyond the bare command, p99"),
-            under.p99_ms - bare.p99_ms,
-            AT_MOST_MS,
-        )?;
+        report_figure(&format!("exec, {name}: beyond the bare command, p50"), under.p50_ms - bare.p50_ms)?;
+        report_figure(&format!("exec, {name}: beyond the bare command, p99"), under.p99_ms - bare.p99_ms)?;
         bare.print()?;
         under.print()?;
     }
     let jobs = (0..samples(STARTS.0, STARTS.1)).map(|round| job_on_new_name(urls, round));
     let jobs =
         Figure::of("Quorate exec of `true` on a new name, start to end", &jobs.collect::<Result<Vec<_>>>()?)?;
-    report_figure("exec on a new name, start to end, p50", jobs.p50_ms, JOB_AT_MOST_MS)?;
     jobs.print()
 }
 

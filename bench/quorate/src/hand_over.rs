@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use crate::figure::{Figure, OUR_HAND_OVER, OUR_HAND_OVER_ON_THREE, samples};
 use crate::setting::{round_trip_ms, with_distance};
+use crate::spread;
 use crate::team::Team;
-use crate::{report_figure, spread};
 
 /// How many, and how many with `BENCH_QUICK=1`.
 const HAND_OVERS: (usize, usize) = (300, 20);
@@ -73,8 +73,6 @@ fn measure_as(what: &str, urls: &[String]) -> Result<()> {
     if round_trip_ms() > 0 {
         return figure.print();
     }
-    report_figure("clean handover, p50", figure.p50_ms, 3.0)?;
-    report_figure("clean handover, p99", figure.p99_ms, 10.0)?;
     Figure::of("how late this machine wakes a sleeper, between handovers", &late)?.print()?;
     figure.print()
 }

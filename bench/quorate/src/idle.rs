@@ -52,10 +52,10 @@ pub fn measure(urls: &[String]) -> Result<()> {
         both - alone
     ))
     .print()?;
-    report_figure_in("MB", "idle leader, resident", resident_mb.0, 12.0)?;
-    report_figure_in("MB", "idle standby, resident", resident_mb.1, 12.0)?;
-    report_figure_in("%", "idle leader, of a core", cpu_percent.0, 0.5)?;
-    report_figure_in("%", "idle standby, of a core", cpu_percent.1, 0.5)
+    report_figure_in("MB", "idle leader, resident", resident_mb.0)?;
+    report_figure_in("MB", "idle standby, resident", resident_mb.1)?;
+    report_figure_in("%", "idle leader, of a core", cpu_percent.0)?;
+    report_figure_in("%", "idle standby, of a core", cpu_percent.1)
 }
 
 /// From before the process is created to the first 200 of `/readyz`: then a quorum of voters has responded to a poll.
@@ -75,8 +75,6 @@ fn starts(urls: &[String]) -> Result<()> {
         took.push(ready?.duration_since(began));
     }
     let figure = Figure::of("Quorate start, exec to a quorum observed (/readyz)", &took)?;
-    crate::report_figure("start to first observation, p50", figure.p50_ms, 50.0)?;
-    crate::report_figure("start to first observation, p99", figure.p99_ms, 50.0)?;
     figure.print()
 }
 

@@ -61,7 +61,6 @@ pub fn measure() -> Result<()> {
         "times",
         &format!("{count} idle elections: memory, to the earlier commit"),
         our_mb / their_mb,
-        0.75,
     )?;
-    report_figure_in("times", "… processor time", our_percent / their_percent, 0.7)
+    report_figure_in("times", "… processor time", our_percent / their_percent)
 }

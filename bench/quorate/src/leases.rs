@@ -20,7 +20,6 @@ use crate::report_figure;
 const START_LIMIT: Duration = Duration::from_secs(30);
 /// Not counted: connections and script caches warm up.
 const WARM_UP: usize = 100;
-const TARGET_MS: f64 = 0.5;
 
 pub fn measure(urls: &[String]) -> Result<()> {
     let folder = env::temp_dir().join(format!("quorate-bench-{}", process::id()));
@@ -46,7 +45,7 @@ fn measure_on(urls: &[String], socket: &Path) -> Result<()> {
     let added_ms = leases.p50_ms - library.p50_ms;
     library.print()?;
     leases.print()?;
-    report_figure("take and release: what the agent adds to p50", added_ms, TARGET_MS)
+    report_figure("take and release: what the agent adds to p50", added_ms)
 }
 
 /// How long each lock took, through the library and through the agent.

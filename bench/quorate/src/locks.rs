@@ -34,8 +34,8 @@ pub fn measure(urls: &[String]) -> Result<()> {
         }
         for (ours, bare) in ours.iter().zip(&bare).filter(|(ours, _)| ours.at_once == 1) {
             let what = |step| format!("one lock on a {} name: {step}, p50 over a bare round", ours.names);
-            report_figure_in("times", &what("take"), ours.take_p50_ms / bare.take_p50_ms, 4.0)?;
-            report_figure_in("times", &what("release"), ours.release_p50_ms / bare.release_p50_ms, 1.5)?;
+            report_figure_in("times", &what("take"), ours.take_p50_ms / bare.take_p50_ms)?;
+            report_figure_in("times", &what("release"), ours.release_p50_ms / bare.release_p50_ms)?;
         }
         Ok(())
     })

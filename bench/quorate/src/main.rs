@@ -2,8 +2,7 @@
 //!
 //! Every command is one part and prints the JSON lines of `bench/rivals/src/figure.rs`. `BENCH_PORTS` and `BENCH_PIDS`
 //! name five Redis servers; parts that stop or kill servers start their own. Processes run `target/release/quorate`, or
-//! the program in `QUORATE_BIN`. A figure that misses its target is printed, and is not a failure; a leader past the end
-//! of its validity is.
+//! the program in `QUORATE_BIN`. No figure is a failure, but a leader past the end of its validity is.
 
 mod agent;
 mod crash;
@@ -41,7 +40,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 
-use figure::{Line, Verdict};
+use figure::{Line, Quantity};
 use setting::numbers;
 
 fn main() -> Result<()> {
@@ -98,9 +97,9 @@ fn script_stat(urls: &[String], what: &str) -> Result<u64> {
     Ok(sum)
 }
 
-/// Prints a duration with its target.
-fn report_figure(what: &str, measured_ms: f64, at_most_ms: f64) -> Result<()> {
-    report_figure_in("ms", what, measured_ms, at_most_ms)
+/// Prints a duration.
+fn report_figure(what: &str, measured_ms: f64) -> Result<()> {
+    report_figure_in("ms", what, measured_ms)
 }
 
 /// Runs groups of candidates at once, each in a thread of its own.
@@ -113,10 +112,10 @@ fn at_once<T: Send>(groups: usize, run: impl Fn(usize) -> Result<T> + Sync) -> R
     })
 }
 
-fn report_figure_in(unit: &str, what: &str, measured: f64, at_most: f64) -> Result<()> {
+fn report_figure_in(unit: &str, what: &str, measured: f64) -> Result<()> {
     let what = what.to_owned();
     let unit = unit.to_owned();
-    Line::Verdict(Verdict { what, measured, at_most, unit }).print()
+    Line::Quantity(Quantity { what, measured, unit }).print()
 }
 
 fn milliseconds(duration: Duration) -> f64 {

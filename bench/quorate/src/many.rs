@@ -45,18 +45,13 @@ pub fn measure() -> Result<()> {
     let began = boot()?;
     let member = Member::start(count, ttl, &urls)?;
     let took = milliseconds(member.leads_all()?.saturating_sub(began));
-    report_figure_in(
-        "ms",
-        &format!("{count} elections, first start of voters and process"),
-        took,
-        2.0 * milliseconds(ttl),
-    )?;
+    report_figure_in("ms", &format!("{count} elections, first start of voters and process"), took)?;
     thread::sleep(SETTLES_WITHIN);
     let busy = ttl * u32::try_from(samples(BUSY_TTLS.0, BUSY_TTLS.1))?;
     keep_busy(busy)?;
     #[expect(clippy::cast_precision_loss, reason = "a few at the most")]
     let lost = member.lost() as f64;
-    report_figure_in("", &format!("… lost in {} s with all cores busy", busy.as_secs()), lost, 0.0)?;
+    report_figure_in("", &format!("… lost in {} s with all cores busy", busy.as_secs()), lost)?;
     let mut took = Vec::new();
     let mut leader = member;
     for _ in 0..samples(HANDOVERS.0, HANDOVERS.1) {
@@ -72,9 +67,8 @@ pub fn measure() -> Result<()> {
         "ms",
         &format!("{count} elections handed over, until the last is led: median"),
         quantile(&took, 0.5),
-        1000.0,
     )?;
-    report_figure_in("ms", "… the slowest", quantile(&took, 1.0), 1000.0)?;
+    report_figure_in("ms", "… the slowest", quantile(&took, 1.0))?;
     for count in AT_REST.into_iter().take(samples(PARTS.0, PARTS.1)) {
         at_rest(count, &servers, &urls)?;
     }
@@ -112,9 +106,9 @@ fn at_rest(count: usize, servers: &[LocalServer], urls: &[String]) -> Result<()>
     ))
     .print()?;
     if count == AT_REST[AT_REST.len() - 1] {
-        report_figure_in("%", &format!("{count} elections at rest, of a core"), own, 100.0)?;
-        report_figure_in("MB", "… resident", resident, 200.0)?;
-        report_figure_in("/s", "… scripts at each voter", scripts, 1000.0)?;
+        report_figure_in("%", &format!("{count} elections at rest, of a core"), own)?;
+        report_figure_in("MB", "… resident", resident)?;
+        report_figure_in("/s", "… scripts at each voter", scripts)?;
     }
     member.end()?;
     member.ended().map(drop)

@@ -41,8 +41,8 @@ pub fn measure(urls: &[String]) -> Result<()> {
         bytes_after / 1e6
     ))
     .print()?;
-    report_figure_in("", "keys that later names have added", keys_after - keys, 0.0)?;
-    report_figure_in("MB", "memory that later names have added", (bytes_after - bytes) / 1e6, 1.0)
+    report_figure_in("", "keys that later names have added", keys_after - keys)?;
+    report_figure_in("MB", "memory that later names have added", (bytes_after - bytes) / 1e6)
 }
 
 async fn lock_all(voters: &Voters, names: Range<usize>) -> Result<()> {

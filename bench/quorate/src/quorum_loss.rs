@@ -96,7 +96,7 @@ fn print_results(trials: &[Trial]) -> Result<()> {
     Figure::of_ms("Quorate leader cut off, until to the next leader", &successors)?.print()?;
     let violations: Vec<&String> = trials.iter().flat_map(|trial| &trial.violations).collect();
     #[expect(clippy::cast_precision_loss, reason = "at most a few thousand")]
-    report_figure_in("trials", "loss of quorum: told leader past until", violations.len() as f64, 0.0)?;
+    report_figure_in("trials", "loss of quorum: told leader past until", violations.len() as f64)?;
     if let Some(first) = violations.first() {
         bail!("{} violations of safety; the first: {first}", violations.len());
     }

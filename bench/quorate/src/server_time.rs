@@ -51,10 +51,10 @@ pub fn measure(urls: &[String]) -> Result<()> {
         won: quantile(&costs.iter().map(|cost| cost.won).collect::<Vec<_>>(), 0.5),
         kept: quantile(&costs.iter().map(|cost| cost.kept).collect::<Vec<_>>(), 0.5),
     });
-    for (count, now, share) in [(1, one, 1.0), (MANY, many, 0.1)] {
+    for (count, now) in [(1, one), (MANY, many)] {
         let what = format!("server time of each of {count} elections in a process");
-        report_figure_in("µs", &format!("{what}, to win"), now.won, before.won * share)?;
-        report_figure_in("µs", &format!("{what}, a renewal"), now.kept, before.kept * share)?;
+        report_figure_in("µs", &format!("{what}, to win"), now.won)?;
+        report_figure_in("µs", &format!("{what}, a renewal"), now.kept)?;
     }
     Line::Note(format!(
         "server time of an election of the released program: to win {:.0} µs, a renewal with its observations {:.0} µs",

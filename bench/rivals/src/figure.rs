@@ -1,4 +1,4 @@
-//! What a part of the comparison prints: figures, verdicts and notes, a JSON line each.
+//! What a part of the comparison prints: figures, quantities and notes, a JSON line each.
 //!
 //! Shared by the two programs that measure, so that their figures are summarised in the same way.
 
@@ -26,7 +26,7 @@ pub enum Line {
     Locks(LockFigure),
     Waiters(WaiterFigure),
     CutOff(CutOff),
-    Verdict(Verdict),
+    Quantity(Quantity),
     /// A message for people.
     Note(String),
 }
@@ -122,14 +122,12 @@ pub struct CutOff {
     pub watched_s: f64,
 }
 
-/// A measured value and its target.
+/// A single measured value.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Verdict {
+pub struct Quantity {
     /// What was measured.
     pub what: String,
     pub measured: f64,
-    pub at_most: f64,
-    /// The unit of both values.
     pub unit: String,
 }
 

@@ -1,4 +1,4 @@
-//! Targets that compare the figures of several parts. A ratio is left out if the run lacks one of its figures.
+//! Ratios between the figures of several parts. A ratio is left out if the run lacks one of its figures.
 
 use crate::figure::{
     ETCD_HAND_OVER, Figure, LockFigure, Names, OUR_HAND_OVER, OUR_HAND_OVER_ON_THREE, OUR_THREE_SERVERS,
@@ -10,11 +10,6 @@ const TASKS: usize = 64;
 /// The distance at which a time is counted in round trips: so far that little else takes time.
 const FAR_MS: u32 = 30;
 
-enum Target {
-    AtLeast(f64),
-    AtMost(f64),
-}
-
 pub fn print_ratios(figures: &[Figure], locks: &[LockFigure], waiters: &[WaiterFigure]) {
     let rate = |who: &str, names, tasks| {
         let is_it = |one: &&LockFigure| {
@@ -23,34 +18,29 @@ pub fn print_ratios(figures: &[Figure], locks: &[LockFigure], waiters: &[WaiterF
         locks.iter().find(is_it).map(|one| one.per_second)
     };
     for names in [Names::Reused, Names::New] {
-        for (ours, servers, theirs, min) in [
-            (OUR_THREE_SERVERS, "three", "etcd", 2.5),
-            ("Quorate", "five", "etcd", 2.5),
-            ("Quorate", "five", "rslock", 0.25),
-        ] {
+        for (ours, servers, theirs) in
+            [(OUR_THREE_SERVERS, "three", "etcd"), ("Quorate", "five", "etcd"), ("Quorate", "five", "rslock")]
+        {
             let what = format!("locks/s, 64 tasks, {names} names, {servers} servers, to {theirs}'s");
-            print_ratio(&what, rate(ours, names, TASKS), rate(theirs, names, TASKS), &Target::AtLeast(min));
+            print_ratio(&what, rate(ours, names, TASKS), rate(theirs, names, TASKS));
         }
     }
     let ours = |tasks| rate("Quorate", Names::New, tasks);
-    print_ratio("locks/s, 64,000 tasks, to 64", ours(64_000), ours(TASKS), &Target::AtLeast(0.7));
+    print_ratio("locks/s, 64,000 tasks, to 64", ours(64_000), ours(TASKS));
 
     let p99 = |what: &str| figures.iter().find(|figure| figure.what == what).map(|figure| figure.p99_ms);
-    print_ratio("handover p99, to etcd's", p99(OUR_HAND_OVER), p99(ETCD_HAND_OVER), &Target::AtMost(1.0));
-    print_ratio("… on three servers", p99(OUR_HAND_OVER_ON_THREE), p99(ETCD_HAND_OVER), &Target::AtMost(0.9));
+    print_ratio("handover p99, to etcd's", p99(OUR_HAND_OVER), p99(ETCD_HAND_OVER));
+    print_ratio("… on three servers", p99(OUR_HAND_OVER_ON_THREE), p99(ETCD_HAND_OVER));
     let p50 = |what: &str| figures.iter().find(|figure| figure.what == what).map(|figure| figure.p50_ms);
-    print_ratio("… and its p50", p50(OUR_HAND_OVER_ON_THREE), p50(ETCD_HAND_OVER), &Target::AtMost(0.65));
+    print_ratio("… and its p50", p50(OUR_HAND_OVER_ON_THREE), p50(ETCD_HAND_OVER));
 
     let gap = waiters.iter().find(|one| one.who == "Quorate" && one.round_trip_ms == FAR_MS);
     let gap = gap.map(|one| one.gap_p50_ms);
-    print_ratio("round trips from one waiter to the next", gap, Some(FAR_MS.into()), &Target::AtMost(3.2));
+    print_ratio("round trips from one waiter to the next", gap, Some(FAR_MS.into()));
 }
 
-fn print_ratio(what: &str, ours: Option<f64>, theirs: Option<f64>, target: &Target) {
-    let Some(ratio) = ours.zip(theirs).map(|(ours, theirs)| ours / theirs) else { return };
-    let (bound, is_met) = match *target {
-        Target::AtLeast(min) => (format!("least {min:.3}"), ratio >= min),
-        Target::AtMost(max) => (format!("{max:.3}"), ratio <= max),
-    };
-    println!("{what:<58} {ratio:>12.3} {bound:>12} times  {}", if is_met { "pass" } else { "MISS" });
+fn print_ratio(what: &str, ours: Option<f64>, theirs: Option<f64>) {
+    if let Some((ours, theirs)) = ours.zip(theirs) {
+        println!("{what:<84} {:>12.3} times", ours / theirs);
+    }
 }

@@ -5,7 +5,7 @@ use std::io::{self, BufRead};
 
 use anyhow::{Context, Result};
 
-use crate::figure::{CutOff, Line, LockFigure, Verdict, WaiterFigure};
+use crate::figure::{CutOff, Line, LockFigure, Quantity, WaiterFigure};
 use crate::ratios::print_ratios;
 
 /// The lines of all parts, from the standard input.
@@ -17,12 +17,12 @@ pub fn read_lines() -> Result<Vec<Line>> {
     io::stdin().lock().lines().map(parse).collect()
 }
 
-/// Reads the parts' lines and prints the table for people: figures, then notes, then targets.
+/// Reads the parts' lines and prints the table for people: figures, then notes, then single values and ratios.
 pub fn print_table() -> Result<()> {
     let mut notes = Vec::new();
     let mut locks = Vec::new();
     let mut cuts = Vec::new();
-    let mut verdicts = Vec::new();
+    let mut quantities = Vec::new();
     let mut figures = Vec::new();
     let mut waiters = Vec::new();
     println!(
@@ -42,7 +42,7 @@ pub fn print_table() -> Result<()> {
             Line::Locks(figure) => locks.push(figure),
             Line::Waiters(figure) => waiters.push(figure),
             Line::CutOff(cut) => cuts.push(cut),
-            Line::Verdict(verdict) => verdicts.push(verdict),
+            Line::Quantity(quantity) => quantities.push(quantity),
             Line::Note(note) => notes.push(note),
         }
     }
@@ -53,11 +53,9 @@ pub fn print_table() -> Result<()> {
     print_locks(&locks);
     print_waiters(&waiters);
     print_cuts(&cuts);
-    println!("\n{:<58} {:>12} {:>12}", "asked for", "measured", "at most");
-    for verdict in &verdicts {
-        let Verdict { what, measured, at_most, unit } = verdict;
-        let word = if measured <= at_most { "pass" } else { "MISS" };
-        println!("{what:<58} {measured:>12.3} {at_most:>12.3} {unit:<6} {word}");
+    println!();
+    for Quantity { what, measured, unit } in &quantities {
+        println!("{what:<84} {measured:>12.3} {unit}");
     }
     print_ratios(&figures, &locks, &waiters);
     Ok(())

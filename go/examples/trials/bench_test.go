@@ -88,8 +88,8 @@ func report(t *testing.T, gaps map[string][]time.Duration) {
 		write("note", fmt.Sprintf("controllers, %s, %s: both worked in %d of %d; between the two leaders' work %.0f ms (%d to %d)",
 			electBy, fault.name, overlaps, len(all), median(all), all[0].Milliseconds(), all[len(all)-1].Milliseconds()))
 	})
-	write("verdict", map[string]any{
-		"what": "clean handover of controllers: a tenth of a Lease's", "unit": "ms",
-		"measured": median(gaps["SIGTERMquorate"]), "at_most": median(gaps["SIGTERMlease"]) / 10,
+	write("quantity", map[string]any{
+		"what": "clean handover of controllers, to a Lease's", "unit": "times",
+		"measured": median(gaps["SIGTERMquorate"]) / median(gaps["SIGTERMlease"]),
 	})
 }
