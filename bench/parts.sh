@@ -3,8 +3,10 @@
 # BENCH_PORTS and BENCH_PIDS name the five servers. Each part prints JSON lines of bench/rivals/src/figure.rs.
 #
 # usage: bench/parts.sh [PROGRAM:PART[@MS] | GROUP]…      default: all
+#   earlier:    a part of quorate: with the build in BENCH_EARLIER; left out without one
 #   @MS         with a round trip of so many milliseconds to the servers: for the parts that `deployed` has
-#   ratios      what the targets against etcd, rslock and an earlier commit need
+#   ratios      the comparisons with etcd, rslock and an earlier commit
+#   locks       free locks and waiters, three times: the table has the medians
 #   deployed    locks, waiters and handovers at three distances, and bursts of locks
 set -euo pipefail
 
@@ -20,7 +22,13 @@ measure() {
     for part in "$@"; do
         case $part in
         ratios)
-            measure "${locks[@]}" "${hand_overs[@]}" quorate:hand-over-3 quorate:waiters@30 quorate:idle-elections
+            measure "${locks[@]}" {quorate,earlier}:locks-3 "${hand_overs[@]}" quorate:hand-over-3 quorate:waiters@30 quorate:idle-elections
+            continue
+            ;;
+        locks)
+            for _ in 1 2 3; do
+                measure {quorate,earlier}:locks-3 "${locks[@]}" rivals:redsync earlier:waiters "${waiters[@]}"
+            done
             continue
             ;;
         deployed)
@@ -29,22 +37,27 @@ measure() {
             continue
             ;;
         esac
-        local name=${part%@*}
+        local name=${part%@*} who=Quorate
         case $name in
         rivals:redsync) command=(bench/rivals/target/rivals-go redsync) ;;
         rivals:etcd-*) command=("$rivals" with-etcd bench/rivals/target/rivals-go "${name#*:}") ;;
         go:controllers) command=(scripts/go.sh bench) ;;
         rivals:*) command=("$rivals" "${name#*:}") ;;
         quorate:*) command=(target/release/bench-quorate "${name#*:}") ;;
+        earlier:*)
+            [ -n "${BENCH_EARLIER:-}" ] || continue
+            command=(env "QUORATE_BIN=$(dirname "$BENCH_EARLIER")/quorate" "$BENCH_EARLIER" "${name#*:}")
+            who=earlier
+            ;;
         *) printf 'no such part: %s\n' "$part" >&2 && exit 2 ;;
         esac
         [ "$name" = "$part" ] || command=("$rivals" at-distance "${part#*@}" "${command[@]}")
         printf 'measuring at %d s: %s (load average %s)\n' "$SECONDS" "${part/:/ }" "$(cut -d ' ' -f 1 /proc/loadavg)" >&2
-        "${command[@]}"
+        "${command[@]}" | sed "s/Quorate/$who/"
     done
 }
 
 [ $# -gt 0 ] || set -- rivals:bare quorate:election "${hand_overs[@]}" quorate:hand-over-3 rivals:redlock quorate:leases rivals:redsync \
-    quorate:server-time quorate:exec-start quorate:exec-next quorate:crash quorate:quorum-loss quorate:idle \
+    quorate:locks-3 quorate:server-time quorate:exec-start quorate:exec-next quorate:crash quorate:quorum-loss quorate:idle \
     quorate:exec-loss quorate:many quorate:idle-elections quorate:names rivals:wrappers go:controllers deployed
 measure "$@"

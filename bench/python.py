@@ -218,6 +218,8 @@ def main():
             time.sleep(0.5)
             # A new server grants nothing for a ttl.
             quorate.Voters(url).lock("first").acquire().release()
+            # The steady state: in a voter's first ten minutes, a lock's poll takes the slow rules.
+            redis.Redis.from_url(url).hset("quorate:memory", ":waited", 24 * 3600 * 1000)
             print(f"{SAMPLES} locks each, {os.cpu_count()} cores, load average {os.getloadavg()[0]:.1f}")
             for names in ("reused", "new"):
                 compare(url, names)

@@ -4,7 +4,7 @@
 # usage: bench/run.sh [PART…]      parts and groups of bench/parts.sh; default: all, in some forty-five minutes
 #   BENCH_QUICK=1         few samples, in some three minutes: shows that everything runs, measures little
 #   BENCH_RESULTS=FILE    one JSON line a figure (default target/bench.jsonl)
-#   BENCH_EARLIER=FILE    bench-quorate of an earlier commit, with which idle elections are compared
+#   BENCH_EARLIER=FILE    the build of an earlier commit to compare with, as bench/earlier.sh prints it
 #   BENCH_GROUPS=N        groups of five servers at once, where quorums are lost
 #
 # Fails if a leader was told to lead past its validity, and never because a figure is slow.

@@ -1,6 +1,6 @@
 //! SIGTERM at the leader: how long until the next worker runs elsewhere?
 
-use std::process::{Command, Stdio};
+use std::process::{self, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,8 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::agent::Work;
-use crate::figure::{Figure, samples};
+use crate::exec_start::{ISOLATIONS, can_isolate};
+use crate::figure::{Figure, Line, samples};
 use crate::spread;
 use crate::team::Team;
 use crate::work::{self, Scratch};
@@ -24,10 +25,24 @@ const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 pub fn measure(urls: &[String]) -> Result<()> {
+    for (isolation, name) in ISOLATIONS {
+        if can_isolate(urls, isolation)? {
+            measure_in(urls, isolation, name)?;
+        } else {
+            Line::Note(format!("{name}: cannot be made here, and so not measured")).print()?;
+        }
+    }
+    Ok(())
+}
+
+fn measure_in(urls: &[String], isolation: &str, name: &str) -> Result<()> {
     let scratch = Scratch::new("exec-next")?;
     let file = scratch.file("starts");
-    let work = Work { options: Vec::new(), command: work::command("stay", &file)? };
-    let mut team = Team::start_working("bench-exec-next", None, vec![urls.to_vec(); CANDIDATES], Some(work))?;
+    let options = ["--pid-namespace", isolation].map(str::to_owned).to_vec();
+    let work = Work { options, command: work::command("stay", &file)? };
+    // A name for each team, because it ends without releasing its lease.
+    let election = format!("bench-exec-next-{isolation}-{}", process::id());
+    let mut team = Team::start_working(&election, None, vec![urls.to_vec(); CANDIDATES], Some(work))?;
     let mut took = Vec::new();
     let mut stops = Vec::new();
     for round in 0..samples(HAND_OVERS.0, HAND_OVERS.1) {
@@ -41,7 +56,7 @@ pub fn measure(urls: &[String]) -> Result<()> {
         team.replace(leader)?;
     }
     let stops = Figure::of("command alone, SIGTERM to reaped", &stops)?;
-    let took = Figure::of("Quorate exec, SIGTERM to the next worker's first instruction", &took)?;
+    let took = Figure::of(&format!("Quorate exec, SIGTERM to the next worker ({name})"), &took)?;
     stops.print()?;
     took.print()
 }

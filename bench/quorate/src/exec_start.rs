@@ -14,10 +14,12 @@ use crate::work::{self, Scratch};
 
 /// How many, and how many with `BENCH_QUICK=1`.
 const STARTS: (usize, usize) = (200, 10);
+/// The values of `--pid-namespace`, and what the command then runs in. Ordinary pods cannot make a namespace.
+pub const ISOLATIONS: [(&str, &str); 2] = [("never", "process group"), ("always", "PID namespace")];
 
 pub fn measure(urls: &[String]) -> Result<()> {
     let scratch = Scratch::new("exec-start")?;
-    for (shelter, name) in [("never", "process group"), ("always", "PID namespace")] {
+    for (shelter, name) in ISOLATIONS {
         let mut bare = Vec::new();
         let mut under = Vec::new();
         for round in 0..samples(STARTS.0, STARTS.1) {
@@ -41,6 +43,12 @@ pub fn measure(urls: &[String]) -> Result<()> {
     let jobs =
         Figure::of("Quorate exec of `true` on a new name, start to end", &jobs.collect::<Result<Vec<_>>>()?)?;
     jobs.print()
+}
+
+/// Whether a command starts here with this value of `--pid-namespace`.
+pub fn can_isolate(urls: &[String], isolation: &str) -> Result<bool> {
+    let scratch = Scratch::new("exec-isolation")?;
+    Ok(start_under(urls, isolation, 0, &scratch.file("start"))?.is_some())
 }
 
 fn job_on_new_name(urls: &[String], round: usize) -> Result<Duration> {

@@ -1,19 +1,21 @@
 //! Locks on free names, compared with one bare round each: a script that sets or deletes a key, sent to all five servers
 //! at the same time, until three have responded. No lock on five servers can do with less.
 
+use std::process;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use quorate::{Lock, Voters};
+use quorate_redis::DEFAULT_KEY_PREFIX;
 use redis::aio::MultiplexedConnection;
 use redis::{Client, Script};
 
-use crate::figure::OUR_THREE_SERVERS;
+use crate::figure::{OUR_THREE_SERVERS, OUR_TRIES};
 use crate::locking::{self, FEW_TASKS, Locker, MANY_TASKS};
-use crate::report_figure_in;
 use crate::setting::round_trip_ms;
+use crate::{let_a_day_pass, report_figure_in};
 
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 const TTL: Duration = Duration::from_secs(10);
@@ -26,9 +28,6 @@ pub fn measure(urls: &[String]) -> Result<()> {
         let bare =
             locking::measure("one bare round each", "anything", Bare::new(urls).await?, FEW_TASKS).await?;
         let ours = locking::measure("Quorate", "", Quorate::on_five(voters), FEW_TASKS).await?;
-        locking::measure(OUR_THREE_SERVERS, "", Quorate::on_three(urls).await?, &[1, 64]).await?;
-        let trying = Quorate { wait: Duration::ZERO, ..Quorate::on_three(urls).await? };
-        locking::measure(&format!("{OUR_THREE_SERVERS}, no wait"), "", trying, &[1, 64]).await?;
         if round_trip_ms() > 0 {
             return Ok(());
         }
@@ -41,6 +40,22 @@ pub fn measure(urls: &[String]) -> Result<()> {
     })
 }
 
+/// On as many servers as etcd has members: in the steady state, without waiting, and in the voters' first ten minutes.
+pub fn measure_on_three(urls: &[String]) -> Result<()> {
+    const TASKS: &[usize] = &[1, 64];
+    locking::block_on(async {
+        // Voters are young for each new key prefix. Its wait for a TTL passes while the others are measured.
+        let young = tokio::spawn(Quorate::on_three(urls, format!("young-{}", process::id()))?.started());
+
+        let steady = Quorate::on_three(urls, "three".to_owned())?.started().await?;
+        let_a_day_pass(urls, &steady.key_prefix)?;
+        locking::measure(OUR_THREE_SERVERS, "", steady.clone(), TASKS).await?;
+        locking::measure(OUR_TRIES, "", Quorate { wait: Duration::ZERO, ..steady }, TASKS).await?;
+
+        locking::measure(&format!("{OUR_THREE_SERVERS}, young"), "", young.await??, TASKS).await.map(drop)
+    })
+}
+
 /// Many more tasks than the servers can serve at once.
 pub fn measure_burst(urls: &[String]) -> Result<()> {
     locking::block_on(async {
@@ -48,30 +63,36 @@ pub fn measure_burst(urls: &[String]) -> Result<()> {
     })
 }
 
-/// A client with connections of its own, which has had its first lock.
+/// A client with connections of its own, which has had its first lock. Its voters are in the steady state.
 pub async fn connect(urls: &[String]) -> Result<Voters> {
     let voters = Voters::new(NAMES.into_iter().zip(urls))?;
     voters.lock("first").wait(START_LIMIT).take().await?.release().await;
+    let_a_day_pass(urls, DEFAULT_KEY_PREFIX)?;
     Ok(voters)
 }
 
+#[derive(Clone)]
 struct Quorate {
     voters: Voters,
-    key_prefix: &'static str,
+    key_prefix: String,
     wait: Duration,
 }
 
 impl Quorate {
     fn on_five(voters: Voters) -> Self {
-        Self { voters, key_prefix: "quorate", wait: START_LIMIT }
+        Self { voters, key_prefix: DEFAULT_KEY_PREFIX.to_owned(), wait: START_LIMIT }
     }
 
-    /// As many servers as etcd has members. Another list of voters needs another key prefix.
-    async fn on_three(urls: &[String]) -> Result<Self> {
+    /// Another list of voters needs another key prefix.
+    fn on_three(urls: &[String], key_prefix: String) -> Result<Self> {
         let voters = Voters::new(NAMES.into_iter().zip(urls).take(3))?;
-        let three = Self { voters, key_prefix: "three", wait: START_LIMIT };
-        three.take("first".to_owned()).await?.release().await;
-        Ok(three)
+        Ok(Self { voters, key_prefix, wait: START_LIMIT })
+    }
+
+    /// Waits until the voters grant.
+    async fn started(self) -> Result<Self> {
+        self.take("first".to_owned()).await?.release().await;
+        Ok(self)
     }
 }
 
@@ -79,7 +100,7 @@ impl Locker for Quorate {
     type Lock = Lock;
 
     async fn take(&self, name: String) -> Result<Lock> {
-        Ok(self.voters.lock(name).key_prefix(self.key_prefix).ttl(TTL).wait(self.wait).take().await?)
+        Ok(self.voters.lock(name).key_prefix(&self.key_prefix).ttl(TTL).wait(self.wait).take().await?)
     }
 
     async fn release(&self, lock: Lock) -> Result<()> {

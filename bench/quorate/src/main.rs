@@ -60,6 +60,7 @@ fn main() -> Result<()> {
         ["member", arguments @ ..] => return member::play(arguments),
         ["idle"] => idle::measure(&urls()?),
         ["locks"] => locks::measure(&urls()?),
+        ["locks-3"] => locks::measure_on_three(&urls()?),
         ["burst"] => locks::measure_burst(&urls()?),
         ["waiters"] => waiters::measure(&urls()?),
         ["idle-elections"] => idle_elections::measure(),
@@ -68,7 +69,7 @@ fn main() -> Result<()> {
         ["server-time"] => server_time::measure(&urls()?),
         _ => bail!(
             "usage: bench-quorate election | hand-over | hand-over-3 | crash | quorum-loss | exec-start | exec-next | exec-loss | idle \
-             | locks | burst | waiters | leases | names | server-time | many | idle-elections"
+             | locks | locks-3 | burst | waiters | leases | names | server-time | many | idle-elections"
         ),
     }?;
     let load = fs::read_to_string("/proc/loadavg")?;
@@ -95,6 +96,19 @@ fn script_stat(urls: &[String], what: &str) -> Result<u64> {
         sum += value.with_context(|| format!("no {what}: {stats}"))?.parse::<u64>()?;
     }
     Ok(sum)
+}
+
+/// Puts the voters of a key prefix into their steady state. In their first ten minutes, candidates keep count of their age,
+/// and a lock's poll takes the slow rules.
+fn let_a_day_pass(urls: &[String], key_prefix: &str) -> Result<()> {
+    let memory = format!("{key_prefix}:memory");
+    for url in urls {
+        let mut connection = redis::Client::open(url.as_str())?.get_connection()?;
+        if redis::cmd("EXISTS").arg(&memory).query(&mut connection)? {
+            redis::cmd("HSET").arg(&memory).arg(":waited").arg(86_400_000).exec(&mut connection)?;
+        }
+    }
+    Ok(())
 }
 
 /// Prints a duration.

@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use nix::sys::signal::Signal;
 use quorate::{Election, Voters};
+use quorate_redis::DEFAULT_KEY_PREFIX;
 use tokio::runtime::Builder;
 
 use crate::agent::{Agent, NAMES, Spec, program, wait};
 use crate::figure::{Line, quantile, samples};
-use crate::report_figure_in;
+use crate::{let_a_day_pass, report_figure_in};
 
 const RELEASED: &str = "0.1.0-pre2";
 /// The default: a fifth of 10 s. In that time a leader renews once and polls four times.
@@ -67,7 +68,7 @@ pub fn measure(urls: &[String]) -> Result<()> {
 fn cost(urls: &[String], count: usize, lead: impl Fn() -> Result<Release>) -> Result<Cost> {
     // The first time, the voters do not know the election yet.
     lead()?()?;
-    let_a_day_pass(urls)?;
+    let_a_day_pass(urls, DEFAULT_KEY_PREFIX)?;
     let mut servers = Servers::connect(urls)?;
     let idle = servers.used_while(|| rest(RENEW_INTERVAL), 0.0)?.1;
     let idle = idle / RENEW_INTERVAL.as_secs_f64();
@@ -130,18 +131,6 @@ impl Servers {
         }
         Ok(seconds * 1e6)
     }
-}
-
-/// As long as voters are young, candidates count the time since their start every second. That is over after minutes.
-fn let_a_day_pass(urls: &[String]) -> Result<()> {
-    for url in urls {
-        let mut connection = redis::Client::open(url.as_str())?.get_connection()?;
-        let memory = "quorate:memory";
-        if redis::cmd("EXISTS").arg(memory).query(&mut connection)? {
-            redis::cmd("HSET").arg(memory).arg(":waited").arg(86_400_000).exec(&mut connection)?;
-        }
-    }
-    Ok(())
 }
 
 /// With a process of `quorate run`.

@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 
 /// A run is cut into so many slices; the spread of their medians is the noise that is printed with each figure.
 const SLICES: usize = 5;
-/// The figure of locks on as many servers as etcd has members.
+/// The figures of locks on as many servers as etcd has members.
 pub const OUR_THREE_SERVERS: &str = "Quorate, three servers";
+pub const OUR_TRIES: &str = "Quorate, three servers, no wait";
 /// The figures of handovers, which the table compares.
 pub const OUR_HAND_OVER: &str = "Quorate handover, 3 standbys";
 pub const OUR_HAND_OVER_ON_THREE: &str = "Quorate handover, three servers";

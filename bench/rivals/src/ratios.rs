@@ -2,7 +2,7 @@
 
 use crate::figure::{
     ETCD_HAND_OVER, Figure, LockFigure, Names, OUR_HAND_OVER, OUR_HAND_OVER_ON_THREE, OUR_THREE_SERVERS,
-    WaiterFigure,
+    OUR_TRIES, WaiterFigure,
 };
 
 /// The number of tasks at which rates are compared.
@@ -18,10 +18,15 @@ pub fn print_ratios(figures: &[Figure], locks: &[LockFigure], waiters: &[WaiterF
         locks.iter().find(is_it).map(|one| one.per_second)
     };
     for names in [Names::Reused, Names::New] {
-        for (ours, servers, theirs) in
-            [(OUR_THREE_SERVERS, "three", "etcd"), ("Quorate", "five", "etcd"), ("Quorate", "five", "rslock")]
-        {
-            let what = format!("locks/s, 64 tasks, {names} names, {servers} servers, to {theirs}'s");
+        for (ours, theirs) in [
+            (OUR_THREE_SERVERS, "etcd"),
+            (OUR_TRIES, "etcd"),
+            (OUR_THREE_SERVERS, &earlier(OUR_THREE_SERVERS)),
+            (OUR_TRIES, &earlier(OUR_TRIES)),
+            ("Quorate", "etcd"),
+            ("rslock", "Quorate"),
+        ] {
+            let what = format!("locks/s, 64 tasks, {names}: {ours} ÷ {theirs}");
             print_ratio(&what, rate(ours, names, TASKS), rate(theirs, names, TASKS));
         }
     }
@@ -39,8 +44,13 @@ pub fn print_ratios(figures: &[Figure], locks: &[LockFigure], waiters: &[WaiterF
     print_ratio("round trips from one waiter to the next", gap, Some(FAR_MS.into()));
 }
 
+/// What `bench/parts.sh` calls the same figure of an earlier commit.
+fn earlier(who: &str) -> String {
+    who.replace("Quorate", "earlier")
+}
+
 fn print_ratio(what: &str, ours: Option<f64>, theirs: Option<f64>) {
     if let Some((ours, theirs)) = ours.zip(theirs) {
-        println!("{what:<84} {:>12.3} times", ours / theirs);
+        println!("{what:<92} {:>12.3} times", ours / theirs);
     }
 }

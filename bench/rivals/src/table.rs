@@ -50,21 +50,34 @@ pub fn print_table() -> Result<()> {
     for note in notes {
         println!("  {note}");
     }
+    let locks = medians(
+        locks,
+        |one| (one.round_trip_ms, one.names, one.at_once, one.who.clone()),
+        |one| one.per_second,
+    );
+    let waiters = medians(waiters, |one| (one.round_trip_ms, one.who.clone()), |one| one.gap_p50_ms);
     print_locks(&locks);
     print_waiters(&waiters);
     print_cuts(&cuts);
     println!();
     for Quantity { what, measured, unit } in &quantities {
-        println!("{what:<84} {measured:>12.3} {unit}");
+        println!("{what:<92} {measured:>12.3} {unit}");
     }
     print_ratios(&figures, &locks, &waiters);
     Ok(())
 }
 
-/// Sorted by the distance, the kind of names and the number of tasks, so that comparable rows are together.
+/// Of the runs with the same `key`, keeps the one with the median `value`. Sorts by the key, so that comparable rows are together.
+fn medians<T, K: Ord>(mut runs: Vec<T>, key: impl Fn(&T) -> K, value: impl Fn(&T) -> f64) -> Vec<T> {
+    runs.sort_by(|one, other| value(one).total_cmp(&value(other)));
+    let mut by_key: BTreeMap<K, Vec<T>> = BTreeMap::new();
+    for run in runs {
+        by_key.entry(key(&run)).or_default().push(run);
+    }
+    by_key.into_values().map(|mut runs| runs.swap_remove(runs.len() / 2)).collect()
+}
+
 fn print_locks(figures: &[LockFigure]) {
-    let mut figures: Vec<_> = figures.iter().collect();
-    figures.sort_by_key(|figure| (figure.round_trip_ms, figure.names, figure.at_once));
     if !figures.is_empty() {
         println!(
             "\n{:<32} {:>6} {:>7} {:>7} {:>9} {:>7} {:>19} {:>19} {:>24}",
