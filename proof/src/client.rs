@@ -88,6 +88,13 @@ impl Client {
         }
     }
 
+    /// Polls first after all, as a repeated try does.
+    pub fn require_first_poll(&mut self, now: Moment) {
+        if let Program::Quorate(candidate) = &mut self.program {
+            candidate.require_first_poll(now);
+        }
+    }
+
     /// The memory that a server must still have, if another election's poll can replace one of this leader's.
     #[must_use]
     pub fn instance_for_shared_poll(&self, server: usize) -> Option<Instance> {

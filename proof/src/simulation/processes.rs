@@ -103,6 +103,9 @@ impl Simulation {
             }
             let now = self.hosts[host].moment(self.now_ns);
             client.assume_lease_is_free(now, &self.hosts[host].known);
+            if self.orders.as_mut().is_some_and(|rng| rng.happens(500)) {
+                client.require_first_poll(now);
+            }
         }
         self.hosts[host].client = Some(client);
         self.note(Trace::Changes, || {

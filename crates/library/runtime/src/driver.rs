@@ -47,7 +47,7 @@ use self::follow_ups::{FollowUp, FollowUps};
 use self::inertness::ReportedInertReasons;
 use self::leadership::Leadership;
 use self::linger::Linger;
-use self::lock_queue::LockQueueing;
+pub(super) use self::lock_queue::LockQueueing;
 use self::lookout::PollDuty;
 pub(super) use self::lookout::SharedPollers;
 pub(super) use self::permits::AdmissionState;
@@ -63,7 +63,6 @@ use super::metrics_sink::{MetricEvent, MetricsSink};
 use super::pauses::Pauses;
 use super::port::{ScopedVoter, Work};
 use super::predecessor::Predecessor;
-use super::turns::LockQueueClient;
 use super::verify::VerifyRounds;
 use super::voter_health::VoterHealth;
 use super::{ElectionSettings, LockLog};
@@ -78,7 +77,7 @@ pub(crate) struct TaskInputs {
     /// The id by which other processes that share a set of elections recognize this candidate.
     pub(crate) member: Option<u64>,
     pub(crate) lock_log: Option<LockLog>,
-    pub(crate) queue_client: Option<Box<LockQueueClient>>,
+    pub(crate) queueing: LockQueueing,
     pub(crate) pauses: Box<dyn Pauses>,
     pub(crate) admission_state: AdmissionState,
     pub(crate) shared_pollers: SharedPollers,
@@ -132,7 +131,7 @@ impl<W: Work> Driver<W> {
             progress,
             member,
             lock_log,
-            queue_client,
+            queueing,
             pauses,
             admission_state,
             shared_pollers,
@@ -150,7 +149,7 @@ impl<W: Work> Driver<W> {
             desired: DesiredState::INITIAL,
             verify_rounds,
             shutdown: None,
-            queueing: LockQueueing::new(queue_client),
+            queueing,
             attempts: Attempts::new(member),
             leadership: Leadership::new(work, timing.ttl, *drain_timeout),
             releasing: None,

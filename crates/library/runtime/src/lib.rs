@@ -13,6 +13,7 @@ mod driver;
 mod events;
 mod gate_metrics;
 mod handle;
+mod held_names;
 mod idle_polls;
 mod in_flight;
 mod inbox;
@@ -161,7 +162,7 @@ pub struct ElectionTask {
     settings: ElectionSettings,
     member: Option<u64>,
     lock_log: Option<LockLog>,
-    queue_client: Option<Box<turns::LockQueueClient>>,
+    queueing: driver::LockQueueing,
     pauses: Box<dyn Pauses>,
     admission_state: driver::AdmissionState,
     shared_pollers: driver::SharedPollers,
@@ -203,7 +204,7 @@ impl ElectionTask {
             settings,
             member: None,
             lock_log: None,
-            queue_client: None,
+            queueing: driver::LockQueueing::default(),
             pauses: Box::new(pauses),
             admission_state: driver::AdmissionState::default(),
             shared_pollers: driver::SharedPollers::default(),
@@ -285,7 +286,12 @@ impl ElectionTask {
         );
         if self.settings.policy.acquires_optimistically() {
             let known: Vec<_> = dependencies.voters.iter().map(ScopedVoter::known).collect();
-            candidate.assume_lease_is_free(clock::now().at, &known);
+            let now = clock::now().at;
+            candidate.assume_lease_is_free(now, &known);
+            let ElectionSettings { candidate_info, timing, .. } = &self.settings;
+            if self.queueing.is_repeated_try(&candidate_info.election, now, timing.observe_interval) {
+                candidate.require_first_poll(now);
+            }
         }
         let control::ControlReceiver { inbox, progress } = self.control_receiver;
         let inputs = driver::TaskInputs {
@@ -293,7 +299,7 @@ impl ElectionTask {
             progress,
             member: self.member,
             lock_log: self.lock_log,
-            queue_client: self.queue_client,
+            queueing: self.queueing,
             pauses: self.pauses,
             admission_state: self.admission_state,
             shared_pollers: self.shared_pollers,

@@ -6,7 +6,8 @@ use quorate_redis::Notification;
 use tokio::sync::mpsc;
 
 use crate::admission::Admission;
-use crate::driver::{AdmissionState, SharedPollers};
+use crate::driver::{AdmissionState, LockQueueing, SharedPollers};
+use crate::held_names::HeldNames;
 use crate::turns::{LockQueueClient, LockQueues};
 use crate::{ElectionTask, ReleaseListener, ScopedVoter};
 
@@ -15,6 +16,7 @@ use crate::{ElectionTask, ReleaseListener, ScopedVoter};
 pub struct NodeResources {
     admission: Admission,
     queues: Arc<LockQueues>,
+    held_names: Arc<HeldNames>,
     shared_pollers: SharedPollers,
 }
 
@@ -25,6 +27,7 @@ impl NodeResources {
         Self {
             admission,
             queues: Arc::new(LockQueues::new(voters)),
+            held_names: Arc::default(),
             shared_pollers: SharedPollers::default(),
         }
     }
@@ -47,8 +50,11 @@ impl NodeResources {
         task.admission_state = AdmissionState::new(self.admission.clone());
         task.driver_handle.set_admission(&self.admission);
         task.shared_pollers = self.shared_pollers.clone();
-        task.queue_client = uses_lock_queue
-            .then(|| Box::new(LockQueueClient::new(Arc::clone(&self.queues), releases.clone())));
+        if task.settings.policy.queues_waiters() {
+            let queue_client = uses_lock_queue
+                .then(|| Box::new(LockQueueClient::new(Arc::clone(&self.queues), releases.clone())));
+            task.queueing = LockQueueing::new(Arc::clone(&self.held_names), queue_client);
+        }
         (releases, notifications)
     }
 }

@@ -4,13 +4,11 @@
 //! The queue never decides who holds the lease, so safety does not depend on this module. If no queue works,
 //! every waiter gets the turn, and the waiters race. A turn is never revoked.
 
-use std::hash::BuildHasher;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use quorate_host::random::KeyedHasher;
 use quorate_host::{clock, random, task};
 use quorate_proto::{Event, Moment, Term};
 use quorate_redis::{QueueOperation, QueuePosition, Ticket, VoterError};
@@ -34,31 +32,20 @@ const MAX_VISIT_INTERVAL: Duration = Duration::from_secs(2);
 const QUEUE_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long a voter's queues are avoided after a failed request, in favour of the next voter.
 const FAILURE_COOLDOWN: Duration = Duration::from_secs(10);
-const MAX_RECENT_NAMES: usize = 256;
 
 /// The queueing state shared by all locks of one key prefix in this process.
 pub(crate) struct LockQueues {
-    hasher: KeyedHasher,
     process: u64,
     ticket_counter: AtomicU32,
-    /// Hashes of the lock names that this process has held.
-    held_name_hashes: [AtomicU64; MAX_RECENT_NAMES],
     /// When a queue request last failed at each voter.
     last_failure_by_voter: Mutex<Vec<Option<Moment>>>,
 }
 
 impl LockQueues {
     pub(crate) fn new(voters: usize) -> Self {
-        let hasher = KeyedHasher::default();
         let process = random::u64_with_fallback();
-        let held_name_hashes = std::array::from_fn(|_| AtomicU64::new(0));
         let last_failure_by_voter = Mutex::new(vec![None; voters]);
-        Self { hasher, process, ticket_counter: AtomicU32::new(0), held_name_hashes, last_failure_by_voter }
-    }
-
-    fn slot(&self, name: &str) -> (&AtomicU64, u64) {
-        let hash = self.hasher.hash_one(name);
-        (&self.held_name_hashes[usize::from(hash.to_le_bytes()[0]) % MAX_RECENT_NAMES], hash)
+        Self { process, ticket_counter: AtomicU32::new(0), last_failure_by_voter }
     }
 
     /// The voters whose queues to try, sorted by name so that all processes choose the same queue. A voter
@@ -111,7 +98,6 @@ pub(crate) struct LockQueueClient {
     free_since: Option<(Moment, Term)>,
     /// Whether another candidate is known to hold the lease. Shared with the [`Waiter`] task.
     is_held: Arc<AtomicBool>,
-    has_begun: bool,
     pub(crate) has_queued_behind_others: bool,
 }
 
@@ -125,26 +111,13 @@ impl LockQueueClient {
             stop_waiting: CancellationToken::new(),
             free_since: None,
             is_held: Arc::default(),
-            has_begun: false,
             has_queued_behind_others: false,
         }
     }
 
-    /// Remembers that this process has held the lock `name`, so that its next request checks the queue first.
-    pub(crate) fn record_held(&self, name: &str) {
-        let (slot, hash) = self.queues.slot(name);
-        slot.store(hash, Ordering::Relaxed);
-    }
-
-    /// Checks the queue before the first attempt, if this process has recently held `name`: a previous holder
-    /// must not overtake the waiters. Other processes request the lease at once, so a free lock needs no
-    /// extra request.
-    pub(crate) fn begin(&mut self, name: &str) -> Option<Event> {
-        if std::mem::replace(&mut self.has_begun, true) {
-            return None;
-        }
-        let (slot, hash) = self.queues.slot(name);
-        (slot.load(Ordering::Relaxed) == hash).then(|| self.enter(QueueOperation::Peek))
+    /// Enters the queue only if the lease is held or has waiters. Returns the event for the core.
+    pub(crate) fn peek(&mut self) -> Event {
+        self.enter(QueueOperation::Peek)
     }
 
     /// Enters the queue to wait for the holder, unless already queued. Returns the event for the core.

@@ -26,6 +26,8 @@ use crate::time::{self, UNIX_TIME_AT_START};
 pub(crate) struct Voter {
     server: Arc<Mutex<Server>>,
     pub(crate) scripts: Scripts,
+    /// How often a script was called by its hash.
+    pub(crate) script_calls: usize,
     /// What its disk has.
     saved: Keyspace,
     last_client: u64,
@@ -45,6 +47,7 @@ impl Voter {
         Self {
             server,
             scripts,
+            script_calls: 0,
             saved: Keyspace::default(),
             last_client: 0,
             wall_clock,
@@ -119,6 +122,7 @@ impl Voter {
             }
             ("evalsha", [hash, key_count, rest @ ..]) => {
                 drop(server);
+                self.script_calls += 1;
                 self.error.map_or_else(
                     || self.scripts.evaluate(hash, key_count, rest),
                     |error| Err(error.to_owned()),

@@ -155,6 +155,11 @@ impl World {
         self.voters[voter].lock().unwrap().command(words)
     }
 
+    /// How many scripts a voter has been asked to run.
+    pub fn script_calls(&self, voter: usize) -> usize {
+        self.voters[voter].lock().unwrap().script_calls
+    }
+
     pub(crate) fn voters_with_later_term(&self, name: &str, term: u64) -> Vec<usize> {
         let term_in = |voter, field: &str| {
             self.redis(voter, &["HGET", "quorate:memory", field]).split(' ').nth(2)?.parse::<u64>().ok()

@@ -167,8 +167,8 @@ impl Campaign {
         self.cooldown_ends = self.cooldown_ends.earliest(now.plus(limit));
     }
 
-    pub(super) fn assume_lease_is_free(&mut self) {
-        self.expects_free = true;
+    pub(super) fn set_expects_free(&mut self, expects_free: bool) {
+        self.expects_free = expects_free;
     }
 
     pub(super) fn defer(&mut self, by: Duration) {

@@ -68,9 +68,15 @@ impl Engine {
             self.releaser.enable_shared_wait_time();
         }
         if optimistic_grant::assume_free(voters, now, known) {
-            self.campaign.assume_lease_is_free();
+            self.campaign.set_expects_free(true);
             self.poller.skip_first_round(voters, now);
         }
+    }
+
+    /// See [`super::Candidate::require_first_poll`].
+    pub(super) fn require_first_poll(&mut self, voters: &mut Voters, now: Moment) {
+        self.campaign.set_expects_free(false);
+        voters.restart_polling(now);
     }
 
     pub(super) fn is_poll_round_due(&self, voters: &Voters, now: Moment) -> bool {

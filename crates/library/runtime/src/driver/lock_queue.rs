@@ -1,13 +1,24 @@
-//! Decides when a lock's candidate enters and leaves the queue of waiters.
+//! Decides when a lock's candidate enters and leaves the queue of waiters, and whether it polls before its first attempt.
 
-use quorate_proto::{Candidate, Event};
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::{Candidate, Event, Moment};
 
 use super::observations;
 use super::reporter::Reporter;
+use crate::held_names::HeldNames;
 use crate::turns::LockQueueClient;
 
-/// A candidate's use of the queue of waiters. Does nothing unless the candidate is a lock that waits.
-pub(super) struct LockQueueing(Option<Box<LockQueueClient>>);
+/// A candidate's use of the queue of waiters. Does nothing unless the candidate is a lock.
+#[derive(Default)]
+pub(crate) struct LockQueueing {
+    /// `None` for an election.
+    held_names: Option<Arc<HeldNames>>,
+    /// `None` also for a lock that does not wait for holders.
+    queue_client: Option<Box<LockQueueClient>>,
+    has_begun: bool,
+}
 
 /// Whether a candidate holds the lease, wants it, or neither.
 #[derive(Clone, Copy)]
@@ -18,18 +29,41 @@ pub(super) enum LeaseInterest {
 }
 
 impl LockQueueing {
-    pub(super) fn new(queue_client: Option<Box<LockQueueClient>>) -> Self {
-        Self(queue_client)
+    pub(crate) fn new(held_names: Arc<HeldNames>, queue_client: Option<Box<LockQueueClient>>) -> Self {
+        Self { held_names: Some(held_names), queue_client, has_begun: false }
     }
 
     pub(super) fn has_queued_behind_others(&self) -> bool {
-        self.0.as_ref().is_some_and(|queue_client| queue_client.has_queued_behind_others)
+        self.queue_client.as_ref().is_some_and(|queue_client| queue_client.has_queued_behind_others)
     }
 
-    /// Checks the queue first if this process has recently held `name`. Call this method before the core
-    /// campaigns, and pass the returned event to the core.
+    /// Whether this is a try of a name that the process has held within the last `poll_interval`. Voters refuse its grant
+    /// unless the process has polled them since the release. A lock that waits polls while it checks the queue.
+    pub(crate) fn is_repeated_try(&self, name: &str, now: Moment, poll_interval: Duration) -> bool {
+        self.queue_client.is_none()
+            && self.last_held(name).is_some_and(|held_at| now.observer_elapsed(held_at) < poll_interval)
+    }
+
+    /// Checks the queue first if this process has recently held `name`: a previous holder must not overtake the
+    /// waiters. Other processes request the lease at once, so a free lock needs no extra request.
+    ///
+    /// Call this method before the core campaigns, and pass the returned event to the core.
     pub(super) fn begin(&mut self, name: &str) -> Option<Event> {
-        self.0.as_mut()?.begin(name)
+        if std::mem::replace(&mut self.has_begun, true) || self.last_held(name).is_none() {
+            return None;
+        }
+        Some(self.queue_client.as_mut()?.peek())
+    }
+
+    fn last_held(&self, name: &str) -> Option<Moment> {
+        self.held_names.as_ref()?.last_held(name)
+    }
+
+    /// Remembers that this process holds the lock `name`, for its next request of that name.
+    pub(super) fn record_held(&self, name: &str, now: Moment) {
+        if let Some(names) = &self.held_names {
+            names.record(name, now);
+        }
     }
 
     /// Enters or leaves the queue according to `interest`, and returns any event for the core. A candidate
@@ -41,13 +75,9 @@ impl LockQueueing {
         core: &Candidate,
         reporter: &Reporter,
     ) -> Option<Event> {
-        let queue_client = self.0.as_mut()?;
+        let queue_client = self.queue_client.as_mut()?;
         match interest {
-            LeaseInterest::Holds => {
-                queue_client.record_held(reporter.election());
-                queue_client.leave()
-            }
-            LeaseInterest::None => queue_client.leave(),
+            LeaseInterest::Holds | LeaseInterest::None => queue_client.leave(),
             LeaseInterest::Wants if queue_client.is_waiting_for_turn() => {
                 let term = if reporter.handle.is_taken() {
                     None
@@ -71,7 +101,7 @@ impl LockQueueing {
     /// Waits for an update from the queue, and returns it as an event for the core. Stays pending unless the
     /// candidate is waiting for its turn. Cancel-safe.
     pub(super) async fn next(&mut self) -> Box<Event> {
-        match &mut self.0 {
+        match &mut self.queue_client {
             // Box the future, so that it does not enlarge the tasks of elections, which never queue.
             Some(queue_client) if queue_client.is_waiting_for_turn() => {
                 Box::new(Box::pin(queue_client.next()).await)

@@ -97,6 +97,7 @@ impl<W: Work> Driver<W> {
 
     fn update_lock_queue(&mut self) {
         let interest = if self.leadership.is_leading() {
+            self.queueing.record_held(self.reporter.election(), self.last_event_at);
             LeaseInterest::Holds
         } else if self.is_campaigning() && self.leadership.is_work_idle() {
             LeaseInterest::Wants

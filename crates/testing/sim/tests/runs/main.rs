@@ -15,6 +15,7 @@ mod five_voters;
 mod leases;
 mod lock_forms;
 mod lock_queue;
+mod lock_requests;
 mod lock_timing;
 mod once;
 mod pauses;
