@@ -53,12 +53,12 @@ pub use self::optimistic_grant::KnownVoter;
 use self::requests::Outbox;
 pub use self::shared_polls::SharedPolls;
 use self::state::Role;
-use self::voters::Voters;
+use self::voters::{VoterTracker, Voters};
 pub use self::wait_estimate::WaitEstimate;
 use self::wake::Wake;
 use super::decision::Decision;
 use super::event::{Action, CandidateSettings, Event, Randomness, VoterIndex, VoterView};
-use super::record::{Ballot, Instance, Term};
+use super::record::{Ballot, Instance, Observation, Term};
 use super::time::{Moment, Now};
 use super::trust::TrustServers;
 use super::voter_list::VoterList;
@@ -261,6 +261,11 @@ impl Candidate {
             same_server: tracked.same_server(),
             round_trip: tracked.polls.last_round_trip(),
         }
+    }
+
+    /// The last observation of each voter that has one. Only `handle` changes this.
+    pub fn observations(&self) -> impl Iterator<Item = &Observation> {
+        self.voters.iter().filter_map(VoterTracker::observation)
     }
 
     /// Until when the voter's last acknowledgement counts for this leader's lease. `None` if the candidate does not

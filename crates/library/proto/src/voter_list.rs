@@ -109,13 +109,14 @@ impl VoterList {
     /// Whether these voters are a majority of each list of voters that currently counts.
     #[must_use]
     pub fn is_quorum(self, voters: VoterSet) -> bool {
-        self.lists().into_iter().all(|list| self.is_majority(voters, list))
+        let [one, other] = self.lists();
+        self.is_majority(voters, one) && (one == other || self.is_majority(voters, other))
     }
 
     /// Whether there is no quorum without these voters: they are a majority of a list of voters that currently counts.
     #[must_use]
     pub fn can_block_quorum(self, voters: VoterSet) -> bool {
-        self.lists().into_iter().any(|list| self.is_majority(voters, list))
+        !voters.is_empty() && self.lists().into_iter().any(|list| self.is_majority(voters, list))
     }
 
     /// The size of the smallest quorum, for display only. With two lists, not every set of this size is a

@@ -36,7 +36,7 @@ mod wait_report;
 use std::sync::Arc;
 
 use quorate_host::{clock, random};
-use quorate_proto::{Candidate, Event, Moment, Now, Observation, Timing, VoterSet, VoterView, whole_ms};
+use quorate_proto::{Candidate, Event, Moment, Now, Timing, VoterSet, VoterView, whole_ms};
 use tokio::sync::watch;
 
 use self::attempts::Attempts;
@@ -240,9 +240,4 @@ impl<W: Work> Driver<W> {
 /// What the core knows about each configured voter.
 fn voter_views(core: &Candidate) -> impl Iterator<Item = VoterView> {
     (0..core.settings().voters.all().len()).map(|voter| core.voter(voter))
-}
-
-/// The last observation of each voter that has one.
-fn observations(core: &Candidate) -> impl Iterator<Item = Observation> {
-    voter_views(core).filter_map(|view| view.observation)
 }

@@ -12,6 +12,7 @@ use crate::planted::Bug;
 use crate::record::{Memory, Observation, Operation, ServerUse, Standing};
 use crate::time::{Moment, whole_ms};
 use crate::trust::TrustServers;
+use crate::{MAX_TTL, observer_wait};
 
 /// How often per TTL a candidate reports its waiting time to a voter whose data is too new for it to vote. The
 /// reports shorten the wait of hosts that have stored no waiting time of their own there.
@@ -116,16 +117,25 @@ fn next_age_update(
     let incarnation = tracked.incarnation()?;
     let reflects_last_update =
         tracked.age_update_sent().is_none_or(|count| tracked.polls.has_response_after(count));
+    let step = age_update_interval(voters, memory, incarnation.waited, updates_per_ttl);
+    // Round up, because the voter stores whole milliseconds.
+    (tracked.is_usable() && reflects_last_update).then_some((incarnation, step + Duration::from_millis(1)))
+}
+
+/// The time between two updates of data whose age counts as `waited`, in whole milliseconds.
+fn age_update_interval(voters: &Voters, memory: &Memory, waited: Duration, updates_per_ttl: u32) -> Duration {
+    // The usual case: the data is old enough for any TTL.
+    if waited >= observer_wait(MAX_TTL) {
+        return MAX_AGE_UPDATE_INTERVAL;
+    }
     let base_interval = voters.timing().ttl / updates_per_ttl;
-    let step = match required_age(voters, memory).saturating_sub(incarnation.waited) {
+    let interval = match required_age(voters, memory).saturating_sub(waited) {
         // The voter's data is old enough for this candidate. Keep updating its age, less and less often: other
         // candidates may have a longer TTL, and each update removes stale records.
-        Duration::ZERO => base_interval.max(incarnation.waited / 4).min(MAX_AGE_UPDATE_INTERVAL),
+        Duration::ZERO => base_interval.max(waited / 4).min(MAX_AGE_UPDATE_INTERVAL),
         missing => missing.min(base_interval),
     };
-    // Round up, because the voter stores whole milliseconds.
-    let step = Duration::from_millis(whole_ms(step)) + Duration::from_millis(1);
-    (tracked.is_usable() && reflects_last_update).then_some((incarnation, step))
+    Duration::from_millis(whole_ms(interval))
 }
 
 /// Adds this candidate's waiting time to the age of the voter's data. If several candidates add the same time, the

@@ -46,6 +46,7 @@ impl Rejoin {
             // Another election's candidates may have reset the voters. This candidate stays halted until its own
             // election has had a leader.
             self.is_halted &= !cx.voters.iter().any(VoterTracker::has_election_record);
+            return;
         }
         let joining: VoterSet =
             cx.voters.indices().filter(|&voter| instance_needing_floor(cx.voters, voter).is_some()).collect();

@@ -40,7 +40,9 @@ impl WaitEstimate {
 
     /// See [`super::Candidate::wait_estimate`].
     pub(super) fn of(voters: &Voters, outbox: &Outbox, releaser: &Releaser, now: Moment) -> Option<Self> {
-        if !voters.is_lease_quorum(voters.matching(|tracked| tracked.polls.is_reachable())) {
+        if !voters.iter().filter_map(VoterTracker::record).any(may_cause_wait)
+            || !voters.is_lease_quorum(voters.matching(|tracked| tracked.polls.is_reachable()))
+        {
             return None;
         }
         let at_voter = |voter| {
@@ -90,6 +92,14 @@ impl WaitEstimate {
         };
         Some(Self { wait, ..Self::NO_WAIT })
     }
+}
+
+/// Whether the record shows any of the obstacles that [`WaitEstimate::at`] gives a time for. A free lock meets none.
+fn may_cause_wait(watch: &WatchedRecord) -> bool {
+    let observed = &watch.observation;
+    matches!(observed.key, LeaseKey::Foreign { .. })
+        || watch.is_held()
+        || observed.standing == Standing::Joining
 }
 
 /// Whether the voter's next response may show that it can grant.

@@ -8,7 +8,6 @@ use quorate_proto::{
     trust_mode_of_stored_format, whole_ms,
 };
 
-use super::observations;
 use super::reporter::{ACTIONS_TARGET, Reporter};
 use crate::control::ForeignRecord;
 use crate::metrics_sink::{MetricEvent, reset_kind_str};
@@ -56,7 +55,7 @@ impl ReportedInertReasons {
     /// Clears the halted state once this candidate leads, or every voter's last response had a floor (a bound
     /// on all earlier terms).
     pub(super) fn clear_halt_if_resolved(&mut self, is_leading: bool, core: &Candidate, reporter: &Reporter) {
-        let has_all_floors = || observations(core).all(|seen| seen.memory.has_floor);
+        let has_all_floors = || core.observations().all(|seen| seen.memory.has_floor);
         if self.is_halted && !core.is_halted() && (is_leading || has_all_floors()) {
             self.is_halted = false;
             reporter.handle.set_inert_reason(None);
@@ -150,7 +149,7 @@ pub(super) fn report_epoch_reset(
 ) {
     let election = reporter.election();
     if kind == ResetKind::First
-        && observations(core).any(|observed| observed.location == RecordLocation::Memory)
+        && core.observations().any(|observed| observed.location == RecordLocation::Memory)
     {
         tracing::info!(target: ACTIONS_TARGET, %election, floor,
             "upgrade: the voters begin to store format 2; their data is kept");

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use quorate_proto::{Candidate, Event, Moment};
 
-use super::observations;
 use super::reporter::Reporter;
 use crate::held_names::HeldNames;
 use crate::turns::LockQueueClient;
@@ -82,7 +81,7 @@ impl LockQueueing {
                 let term = if reporter.handle.is_taken() {
                     None
                 } else {
-                    observations(core).map(|observed| observed.term).max()
+                    core.observations().map(|observed| observed.term).max()
                 };
                 queue_client.record_other_holder(reporter.handle.is_taken() && !core.has_notified_release());
                 // Wait 1.5 poll intervals, so that a second poll confirms that the lease is free.

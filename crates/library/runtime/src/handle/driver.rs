@@ -216,6 +216,9 @@ impl DriverHandle {
         let mut observations = self.observations();
         observations.set_voter(voter, state);
         let is_quorate = list.is_quorum(observations.responding_voters());
+        if is_quorate && self.shared.has_reached_quorum.load(Ordering::Relaxed) {
+            return true;
+        }
         if list.is_quorum(observations.usable_voters(self.candidate_info().voters.list())) {
             self.shared.has_reached_quorum.store(true, Ordering::Relaxed);
         } else if !list.is_quorum(observations.distinct_voters()) {

@@ -8,7 +8,6 @@ use crate::decision::AttemptFailure;
 use crate::event::VoterIndex;
 use crate::record::Term;
 use crate::time::Moment;
-use crate::voter_list::VoterList;
 use crate::voter_set::VoterSet;
 
 /// For how many round trips an attempt asks only a bare quorum, which causes fewer conflicts with other candidates
@@ -164,21 +163,21 @@ impl Grants {
         };
         let available = available.iter().filter(is_released).collect();
         let is_late = self.hedge_at(voters, started_at).is_at_or_before(now);
-        Ok(if is_late { available } else { self.select_voters(list, voters.slow_voters_last(available)) })
+        Ok(if is_late { available } else { self.select_voters(voters, available) })
     }
 
     /// Which of the `available` voters, which can grant and have no open request, to ask now. Applies until the attempt
     /// falls back to asking all voters.
-    fn select_voters(&self, list: VoterList, available: impl Iterator<Item = VoterIndex>) -> VoterSet {
+    fn select_voters(&self, voters: &Voters, available: VoterSet) -> VoterSet {
         let granted_or_pending = self.granted_or_pending();
         if self.requests_first_voter_alone() && self.granted.is_empty() {
-            available.take(usize::from(granted_or_pending.is_empty())).collect()
+            voters.slow_voters_last(available).take(usize::from(granted_or_pending.is_empty())).collect()
         } else if !self.was_triggered_by_release() && granted_or_pending.len() > self.granted.len() {
             // Wait for the responses in flight: the candidate that reached one voter first usually reached
             // the other voters first, too.
             VoterSet::EMPTY
         } else {
-            list.needed(granted_or_pending, available)
+            voters.list().for_leases().needed(granted_or_pending, voters.slow_voters_last(available))
         }
     }
 
