@@ -8,7 +8,6 @@ mod macos;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use nix::sys::time::TimeValLike;
 use nix::time::{self, clock_gettime};
 use quorate_proto::{ClockId, Moment, Now};
 
@@ -56,7 +55,8 @@ fn read() -> Now {
 }
 
 fn nanos(clock: time::ClockId) -> u64 {
-    clock_gettime(clock).ok().and_then(|time| u64::try_from(time.num_nanoseconds()).ok()).unwrap_or(u64::MAX)
+    let Ok(time) = clock_gettime(clock) else { return u64::MAX };
+    u64::try_from(i128::from(time.tv_sec()) * 1_000_000_000 + i128::from(time.tv_nsec())).unwrap_or(u64::MAX)
 }
 
 /// The clock id: a hash of the boot id and, on Linux, the offsets of the time namespace.

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use super::digits::{parse_hex, write_hex};
+
 /// The random value of one attempt to be elected; written `quorate:` and 32 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Ballot(pub u128);
@@ -14,7 +16,8 @@ impl Ballot {
 
 impl fmt::Display for Ballot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{:032x}", Self::PREFIX, self.0)
+        f.write_str(Self::PREFIX)?;
+        write_hex(f, self.0.to_be_bytes())
     }
 }
 
@@ -69,9 +72,9 @@ pub struct ServerRunId {
 
 impl fmt::Display for ServerRunId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write_hex(f, &self.process)?;
+        write_hex(f, self.process)?;
         f.write_str(" ")?;
-        write_hex(f, &self.history)
+        write_hex(f, self.history)
     }
 }
 
@@ -87,7 +90,7 @@ impl FromStr for ServerRunId {
     fn from_str(text: &str) -> Result<Self, Malformed> {
         text.split_once(' ')
             .and_then(|(process, history)| {
-                Some(Self { process: parse_20_hex_bytes(process)?, history: parse_20_hex_bytes(history)? })
+                Some(Self { process: parse_hex(process)?, history: parse_hex(history)? })
             })
             .ok_or_else(|| Malformed::new("the run", text))
     }
@@ -134,30 +137,8 @@ impl FromStr for Instance {
     }
 }
 
-/// Writes all digits at once: every request contains an instance, and formatting byte by byte took a fifth of a
-/// candidate's computing time in an election.
-fn write_hex(f: &mut fmt::Formatter<'_>, bytes: &[u8; 20]) -> fmt::Result {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
-    let mut text = [0; 40];
-    for (pair, byte) in text.chunks_exact_mut(2).zip(bytes) {
-        pair.copy_from_slice(&[DIGITS[usize::from(byte >> 4)], DIGITS[usize::from(byte & 0xf)]]);
-    }
-    f.write_str(std::str::from_utf8(&text).map_err(|_| fmt::Error)?)
-}
-
 fn hex_u128(digits: &str) -> Option<u128> {
-    let is_plain = digits.len() == 32 && digits.bytes().all(|b| b.is_ascii_hexdigit());
-    is_plain.then(|| u128::from_str_radix(digits, 16).ok()).flatten()
-}
-
-fn parse_20_hex_bytes(digits: &str) -> Option<[u8; 20]> {
-    let digits: &[u8; 40] = digits.as_bytes().try_into().ok()?;
-    let value = |digit: u8| char::from(digit).to_digit(16);
-    let mut bytes = [0; 20];
-    for (byte, &[high, low]) in bytes.iter_mut().zip(digits.as_chunks().0) {
-        *byte = u8::try_from(value(high)? * 16 + value(low)?).ok()?;
-    }
-    Some(bytes)
+    parse_hex(digits).map(u128::from_be_bytes)
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@
 pub mod balance;
 mod candidate;
 mod decision;
+mod digits;
 mod event;
 mod format;
 mod identity;

@@ -7,6 +7,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use super::digits::{padding_to_14, write_hex};
 use super::time::Now;
 
 /// Identifies the two monotonic clocks of a host: processes with the same id read the same values.
@@ -33,7 +34,9 @@ impl From<Now> for HostClockReading {
 /// Formats the reading with a fixed width, so that a voter can compare two readings of one host as texts.
 impl fmt::Display for HostClockReading {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:016x},{:014},{:014}", self.clock.0, self.boot_ms, self.raw_ms)
+        let Self { clock, boot_ms, raw_ms } = *self;
+        write_hex(f, clock.0.to_be_bytes())?;
+        write!(f, ",{}{boot_ms},{}{raw_ms}", padding_to_14(boot_ms), padding_to_14(raw_ms))
     }
 }
 

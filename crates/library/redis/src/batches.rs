@@ -93,7 +93,11 @@ impl Future for PendingReply {
 }
 
 impl VoterConnection {
-    pub(super) fn send_request(self: &Arc<Self>, scoped: ScopedRequest, timeout: Duration) -> PendingReply {
+    pub(super) fn send_request(
+        self: &Arc<Self>,
+        scoped: Box<ScopedRequest>,
+        timeout: Duration,
+    ) -> PendingReply {
         let queue = QueueHandle { connection: Arc::clone(self), lane: Lane::of(timeout) };
         let (reply, starts_batch) = {
             let mut state = queue.lock();
@@ -214,7 +218,7 @@ impl InFlightPermit {
         Self { queue: queue.clone(), is_multi_request: is_multi_request(batch), refused: Vec::new() }
     }
 
-    async fn send_single(self, scoped: ScopedRequest, unsent: SendOrderGuard) -> ScriptReply {
+    async fn send_single(self, scoped: Box<ScopedRequest>, unsent: SendOrderGuard) -> ScriptReply {
         let responses = submit(self.queue.connection.request(slice::from_ref(&scoped)), unsent).await?;
         let received = clock::now().at;
         self.queue.lock().last_response_at = Some(received);
@@ -268,7 +272,7 @@ impl InFlightPermit {
         }
     }
 
-    async fn responses(&self, scoped: &[ScopedRequest], limit: Duration) -> Vec<ScriptReply> {
+    async fn responses(&self, scoped: &[Box<ScopedRequest>], limit: Duration) -> Vec<ScriptReply> {
         let connection = &self.queue.connection;
         let sent = clock::now().at;
         // Extend the timeout while the server is answering earlier commands, because it responds in order.

@@ -86,11 +86,11 @@ impl Ticket {
             QueueOperation::Stay => "stay",
             QueueOperation::Leave => "leave",
         };
-        let channels = format!("{}turn:", self.scope.prefix());
-        let queue = format!("{}:queue", self.scope.election_key_prefix());
+        let channels = [self.scope.prefix(), "turn:"].concat();
+        let queue = [self.scope.election_key_prefix(), ":queue"].concat();
         let visiting = async {
             let connection = self.voter.connection(timeout).await?;
-            connection.subscribe_once(format!("{channels}{}", &self.text[..16])).await?;
+            connection.subscribe_once([&channels, &self.text[..16]].concat()).await?;
             let keys = [&queue, self.scope.lease_key(), self.scope.memory_key()];
             connection.queue(&keys, &[action, &self.text, &channels]).await
         };

@@ -175,22 +175,22 @@ impl VoterConnection {
 
     /// Sends requests together as one command, and returns the script's responses in the same order. After an error it
     /// is unknown whether the server executed the requests.
-    pub(super) async fn request(&self, scoped: &[ScopedRequest]) -> Result<Vec<String>, VoterError> {
+    pub(super) async fn request(&self, scoped: &[Box<ScopedRequest>]) -> Result<Vec<String>, VoterError> {
         let Some(first) = scoped.first() else { return Ok(Vec::new()) };
         let reply =
             self.evaluate_in_layout(&OPERATIONS, |layout| self.command(first, scoped, layout)).await?;
         self.responses(reply, scoped.len())
     }
 
-    fn command(&self, first: &ScopedRequest, scoped: &[ScopedRequest], layout: KeyLayout) -> Cmd {
+    fn command(&self, first: &ScopedRequest, scoped: &[Box<ScopedRequest>], layout: KeyLayout) -> Cmd {
         let ScopedRequest { scope: first, list, .. } = first;
-        let mut command = Cmd::with_capacity(8 + 15 * scoped.len(), 512 + 512 * scoped.len());
+        let mut command = Cmd::with_capacity(8 + 16 * scoped.len(), 512 + 512 * scoped.len());
         command
             .arg("EVALSHA")
             .arg(&self.text_of(&OPERATIONS).hash)
             .arg(1 + 2 * scoped.len())
             .arg(&*self.key(first.keys.memory(), layout));
-        for ScopedRequest { scope, .. } in scoped {
+        for ScopedRequest { scope, .. } in scoped.iter().map(Box::as_ref) {
             command.arg(&*self.key(scope.keys.record(), layout)).arg(&*self.key(scope.keys.lease(), layout));
         }
         let lists = first.keys.lists.text();
@@ -202,7 +202,7 @@ impl VoterConnection {
         let mut arguments = wire::Arguments::new(|text: &str| {
             command.arg(text);
         });
-        for ScopedRequest { scope, request, who, .. } in scoped {
+        for ScopedRequest { scope, request, who, .. } in scoped.iter().map(Box::as_ref) {
             arguments.add(scope, request, who.as_deref().unwrap_or_default());
         }
         command

@@ -17,7 +17,7 @@ use super::wire::{self, ParsedResponse};
 use super::{ConnectedVoter, Reply, Scope, Voter, VoterError, VoterErrorKind, lock};
 
 /// A request with everything that the Lua script needs: its keys, the version of the voter list, and the
-/// holder's details.
+/// holder's details. It is large, so it passes through the queues in a `Box`.
 #[derive(Clone, Debug)]
 pub(super) struct ScopedRequest {
     pub(super) scope: Scope,
@@ -141,13 +141,18 @@ impl<'a> Call<'a> {
         }
     }
 
-    fn scoped_request(&self, who: &str) -> ScopedRequest {
-        let mut request = *self.request;
-        if let Operation::Observe { options, .. } = &mut request.operation {
+    fn scoped_request(&self, who: &str) -> Box<ScopedRequest> {
+        let who = matches!(self.request.operation, Operation::Grant { .. }).then(|| who.into());
+        let mut scoped = Box::new(ScopedRequest {
+            scope: self.scope.clone(),
+            request: *self.request,
+            list: self.list,
+            who,
+        });
+        if let Operation::Observe { options, .. } = &mut scoped.request.operation {
             options.checks_server_unused &= !self.is_server_used;
         }
-        let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
-        ScopedRequest { scope: self.scope.clone(), request, list: self.list, who }
+        scoped
     }
 
     /// Builds the reply, and records the outcome in the voter's cache and in the connection's state.
@@ -160,22 +165,27 @@ impl<'a> Call<'a> {
             }
             Err(TimedOut::InQueue) => return Reply::unsent(),
         };
-        let parsed = response.and_then(|(text, received)| Ok((self.parse(&text, voter)?, received)));
-        if let Some((connection, sent)) = &self.connection {
-            match parsed.as_ref().map_or_else(Some, |(parsed, _)| parsed.error.as_ref()) {
-                Some(error) => shared.record_error(connection, error, *sent, self.timeout),
-                None => shared.retry_subscriptions(connection, self.timeout),
-            }
+        let (text, received) = match response {
+            Ok(response) => response,
+            Err(error) => return self.failed(voter, &shared, error),
+        };
+        match self.parse(&text, voter) {
+            Ok(parsed) => self.responded(&shared, parsed, received),
+            Err(error) => self.failed(voter, &shared, error),
         }
-        match parsed {
-            Ok((parsed, received)) => self.responded(&shared, parsed, received),
-            Err(error) => self.failed(&shared, error.for_user(voter.username())),
+    }
+
+    fn update_connection(&self, shared: &Arc<ConnectedVoter>, error: Option<&VoterError>) {
+        let Some((connection, sent)) = &self.connection else { return };
+        match error {
+            Some(error) => shared.record_error(connection, error, *sent, self.timeout),
+            None => shared.retry_subscriptions(connection, self.timeout),
         }
     }
 
     fn parse(&self, text: &str, voter: &Voter) -> Result<ParsedResponse, VoterError> {
         let endpoint = &voter.settings().endpoint;
-        let mut parsed = wire::parse_response(self.scope, endpoint, self.list, self.request.operation, text);
+        let mut parsed = wire::parse_response(self.scope, endpoint, self.list, &self.request.operation, text);
         match &mut parsed {
             Ok(ParsedResponse { response: VoterResponse::Observed(shown), .. }) if self.is_server_used => {
                 shown.server_use = Some(ServerUse::Used);
@@ -189,8 +199,9 @@ impl<'a> Call<'a> {
         parsed
     }
 
-    fn responded(self, shared: &ConnectedVoter, parsed: ParsedResponse, received: Moment) -> Reply {
+    fn responded(self, shared: &Arc<ConnectedVoter>, parsed: ParsedResponse, received: Moment) -> Reply {
         let ParsedResponse { response, mut details, error } = parsed;
+        self.update_connection(shared, error.as_ref());
         let took = received.leader_elapsed(self.started_at);
         lock(&shared.known).responded(self.scope, &self.request.operation, &response, received, took);
         if let (Some(details), Some((connection, _))) = (&mut details, &self.connection) {
@@ -200,7 +211,9 @@ impl<'a> Call<'a> {
         Reply { response, received, details, error }
     }
 
-    fn failed(self, shared: &ConnectedVoter, error: VoterError) -> Reply {
+    fn failed(self, voter: &Voter, shared: &Arc<ConnectedVoter>, error: VoterError) -> Reply {
+        self.update_connection(shared, Some(&error));
+        let error = error.for_user(voter.username());
         lock(&shared.known).failed(&error, self.started_at);
         // A replica may refuse to run the script at all, so treat that error like the script's own `replica`
         // response.

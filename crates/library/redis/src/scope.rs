@@ -39,10 +39,10 @@ impl Scope {
     pub fn with_lists(key_prefix: &str, election: &str, lists: Arc<VoterLists>, voter: &str) -> Self {
         // The braces are a hash tag, which puts all keys of an election into one slot.
         let tag = naming::escape_for_key(election);
-        let key = |what| format!("{key_prefix}:{{{tag}}}:{what}");
+        let key = |what| [key_prefix, ":{", &tag, "}:", what].concat();
         let texts = KeyNames {
             election,
-            memory: &format!("{key_prefix}:memory"),
+            memory: &[key_prefix, ":memory"].concat(),
             group: &format!(":rest:{:03x}", hash_bucket_of(election)),
             record: &key(format_1::KEY_SUFFIX),
             lease: &key("lease"),

@@ -9,6 +9,7 @@ use quorate_proto::{
     GrantTerm, HostClockReading, Instance, LeaseKey, ListVersion, MAX_TTL, MIN_TTL, Memory, Observation,
     Operation, RecordLocation, RecordVersion, Refusal, ServerUse, TERM_LIMIT, TRUST_REMEDY,
     VersionComparison, VoterRenameRequest, VoterRequest, VoterResponse, trust_mode_of_stored_format,
+    whole_ms,
 };
 
 use super::Endpoint;
@@ -33,12 +34,12 @@ impl<F: FnMut(&str)> Arguments<F> {
             push,
             scratch: String::with_capacity(160),
             last_instance: None,
-            last_sent: (None, String::new()),
+            last_sent: (None, String::with_capacity(48)),
         }
     }
 
     pub(super) fn add(&mut self, scope: &Scope, request: &VoterRequest, who: &str) {
-        self.text(name(request.operation));
+        self.text(name(&request.operation));
         self.text(scope.keys.election());
         self.text(scope.keys.group());
         let seen_instance = request.high_water.map(|mark| mark.instance);
@@ -59,7 +60,7 @@ impl<F: FnMut(&str)> Arguments<F> {
                     options.unchanged.map(|time| time.as_millis().to_string()).unwrap_or_default();
                 let claim =
                     options.claim.map(|claim| format_rename_request(claim, scope)).unwrap_or_default();
-                self.push_formatted(format_args!("{marks}{unused}{unchanged}{claim}"));
+                self.text(&[marks, unused, &unchanged, &claim].concat());
             }
             Operation::Grant { ballot, ttl, seen, key_did_not_expire, term } => {
                 self.push_formatted(ballot);
@@ -71,15 +72,15 @@ impl<F: FnMut(&str)> Arguments<F> {
                     GrantTerm::Adopt(term) => ("adopt", term),
                 };
                 self.text(mode);
-                self.push_formatted(term);
+                self.number(term);
                 self.instance(Some(seen.instance));
-                self.push_formatted(seen.version);
+                self.number(seen.version);
                 self.flag(key_did_not_expire);
                 self.text(who);
             }
             Operation::Confirm { ballot, term, ttl } => {
                 self.push_formatted(ballot);
-                self.push_formatted(term);
+                self.number(term);
                 self.ms(ttl);
             }
             Operation::Release { ballot } => {
@@ -97,7 +98,7 @@ impl<F: FnMut(&str)> Arguments<F> {
             }
             Operation::Raise { instance, floor } => {
                 self.push_formatted(instance);
-                self.push_formatted(floor);
+                self.number(floor);
             }
         }
     }
@@ -105,18 +106,22 @@ impl<F: FnMut(&str)> Arguments<F> {
     /// Writes the ID of a voter's data, or `=` if it repeats the last ID. The IDs are nearly always equal, and
     /// would make up a third of a command's bytes.
     fn instance(&mut self, instance: Option<Instance>) {
-        if instance.is_some() && instance == self.last_instance {
-            self.text("=");
-        } else {
-            self.optional(instance);
+        match instance {
+            None => self.text(""),
+            Some(_) if instance == self.last_instance => self.text("="),
+            Some(instance) => self.push_formatted(instance),
         }
     }
 
     fn sent(&mut self, sent: Option<HostClockReading>) {
-        if sent != self.last_sent.0 {
-            self.last_sent = (sent, sent.as_ref().map(HostClockReading::to_string).unwrap_or_default());
+        let Some(reading) = sent else { return self.text("") };
+        let (last, text) = &mut self.last_sent;
+        if last.replace(reading) != sent {
+            text.clear();
+            // Writing to a string cannot fail.
+            let _ = write!(text, "{reading}");
         }
-        (self.push)(&self.last_sent.1);
+        (self.push)(text);
     }
 
     fn text(&mut self, text: &str) {
@@ -130,11 +135,15 @@ impl<F: FnMut(&str)> Arguments<F> {
         (self.push)(&self.scratch);
     }
 
-    fn optional(&mut self, value: Option<impl Display>) {
+    fn optional(&mut self, value: Option<u64>) {
         match value {
-            Some(value) => self.push_formatted(value),
+            Some(value) => self.number(value),
             None => self.text(""),
         }
+    }
+
+    fn number(&mut self, value: u64) {
+        self.text(itoa::Buffer::new().format(value));
     }
 
     fn flag(&mut self, value: bool) {
@@ -142,7 +151,7 @@ impl<F: FnMut(&str)> Arguments<F> {
     }
 
     fn ms(&mut self, duration: Duration) {
-        self.push_formatted(duration.as_millis());
+        self.number(whole_ms(duration));
     }
 }
 
@@ -172,7 +181,7 @@ pub(super) fn parse_response(
     scope: &Scope,
     endpoint: &Endpoint,
     list: ListVersion,
-    operation: Operation,
+    operation: &Operation,
     response: &str,
 ) -> Result<ParsedResponse, VoterError> {
     let malformed = || VoterError::with(VoterErrorKind::Malformed, format!("to {}", name(operation)));
@@ -225,22 +234,19 @@ pub(super) fn parse_response(
     Ok(response.into())
 }
 
-/// Splits a response at tabs, without allocating. Scans byte by byte, because most fields are too short for
-/// an optimized search to pay off.
+/// Splits a response at tabs, without allocating.
 fn split_fields<'a, 'text>(text: &'text str, fields: &'a mut [&'text str; MAX_FIELDS]) -> &'a [&'text str] {
     if text.is_empty() {
         return &[];
     }
-    let mut rest = text;
+    let mut start = 0;
     let mut count = 0;
-    while count < MAX_FIELDS - 1
-        && let Some(tab) = rest.bytes().position(|byte| byte == b'\t')
-    {
-        fields[count] = &rest[..tab];
-        rest = &rest[tab + 1..];
+    for tab in memchr::memchr_iter(b'\t', text.as_bytes()).take(MAX_FIELDS - 1) {
+        fields[count] = &text[start..tab];
+        start = tab + 1;
         count += 1;
     }
-    fields[count] = rest;
+    fields[count] = &text[start..];
     &fields[..=count]
 }
 
@@ -414,7 +420,7 @@ fn parse_refusal(why: &str) -> Option<Refusal> {
     })
 }
 
-const fn name(operation: Operation) -> &'static str {
+const fn name(operation: &Operation) -> &'static str {
     match operation {
         Operation::Observe { .. } => "observe",
         Operation::Grant { .. } => "grant",

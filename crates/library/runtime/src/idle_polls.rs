@@ -57,6 +57,6 @@ async fn poll(index: VoterIndex, voter: &ScopedVoter, timing: Timing) -> Complet
         sets_floor: false,
     };
     let timeout = voter.voter.adapted_timeout(timing.voter_timeout);
-    let reply = voter.send_request(Operation::observe(None).into(), Arc::default(), timeout).await;
+    let reply = voter.send_request(Box::new(Operation::observe(None).into()), Arc::default(), timeout).await;
     CompletedRequest { sent, reply }
 }

@@ -98,7 +98,7 @@ impl InFlight {
     pub(super) fn send(
         &mut self,
         sent: SentRequest,
-        mut request: VoterRequest,
+        mut request: Box<VoterRequest>,
         holder_json: Arc<str>,
         send_mode: SendMode,
         requested_timeout: Duration,

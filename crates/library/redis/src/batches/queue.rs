@@ -56,7 +56,7 @@ pub(super) struct Queue {
 }
 
 pub(super) struct QueuedRequest {
-    pub(super) scoped: ScopedRequest,
+    pub(super) scoped: Box<ScopedRequest>,
     pub(super) timeout: Duration,
     pub(super) reply_to: oneshot::Sender<ScriptReply>,
     /// Whether the request is sent alone, because the server has refused its batch.

@@ -53,7 +53,9 @@ pub fn without_slot(election: &str) -> &str {
 pub fn check_election(name: &str) -> Result<String, InvalidText> {
     let name = ComposingNormalizerBorrowed::new_nfc().normalize(name);
     let refuse = |rule: String, remedy| Err(InvalidText { rule, remedy });
-    if let Some((rule, remedy)) = name.chars().find_map(character_problem) {
+    if let Some((rule, remedy)) =
+        name.chars().filter(|character| !character.is_ascii_graphic()).find_map(character_problem)
+    {
         return refuse(rule, remedy);
     }
     if URL_PREFIXES.iter().any(|beginning| name.starts_with(beginning)) {

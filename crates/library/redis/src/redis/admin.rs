@@ -110,8 +110,8 @@ impl VoterConnection {
         arguments: &[impl ToRedisArgs],
         layout: KeyLayout,
     ) -> Cmd {
-        let mut command = cmd("EVALSHA");
-        command.arg(&self.text_of(script).hash).arg(keys.len());
+        let mut command = Cmd::with_capacity(3 + keys.len() + arguments.len(), 256);
+        command.arg("EVALSHA").arg(&self.text_of(script).hash).arg(keys.len());
         for key in keys {
             command.arg(&*self.key(key, layout));
         }

@@ -158,7 +158,7 @@ impl<W: Work> Driver<W> {
             matches!(request.operation, Operation::Grant { .. }).then(|| self.attempts.holder_info());
         self.in_flight.send(
             sent,
-            *request,
+            Box::new(*request),
             holder_json.unwrap_or_default(),
             send_mode,
             self.core.voter_timeout(),
