@@ -133,6 +133,18 @@ fn dead_waiter_is_skipped_despite_non_quorate_key_on_queue_server() {
 }
 
 #[test]
+fn stalled_waiter_is_skipped_despite_stale_key_on_queue_server() {
+    run(async |world| {
+        let holder = holder_and_waiters(world, 1, 2).await;
+        world.redis(0, &["SET", "quorate:{orders}:lease", "quorate2:1", "PX", "600000"]);
+        Fault::Stall(1).inject(world, NEVER);
+        holder.shutdown.cancel();
+        sleep(3 * SECOND).await;
+        assert!(holders(world).contains(&2));
+    });
+}
+
+#[test]
 fn waiters_keep_order_when_holder_cannot_reach_voter_storing_queue() {
     run(async |world| {
         break_links(world, links(0, 0), LinkFault::Reset, NEVER);
