@@ -302,7 +302,7 @@ mod tests {
         let without =
             CandidateStatus { identity: "a".repeat(800), leads: Some(true), ..CandidateStatus::default() };
         let with = CandidateStatus { backoffs: Some([Digest::of("shard-0"); 16].into()), ..without.clone() };
-        assert_eq!(CandidateStatus::read(&with.note(Duration::ZERO)), Some(without));
+        assert_eq!(with.note(Duration::ZERO).text, serde_json::to_string(&without).unwrap());
     }
 
     #[test]
