@@ -5,15 +5,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_host::clock;
+use quorate_proto::Moment;
 use tokio::sync::{Mutex, Notify};
-use tokio::time::{Instant, sleep_until};
 
 /// The time between two turns. A whole set then starts as many checks as a single election with a cheap command.
 const TURN_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The parent's side: the earliest time of the next turn, behind a fair lock. Clones share the queue.
 #[derive(Clone)]
-pub(super) struct TurnQueue(Arc<Mutex<Instant>>);
+pub(super) struct TurnQueue(Arc<Mutex<Moment>>);
 
 /// The child's side: connects the runner's thread with the thread that talks to the parent.
 #[derive(Default)]
@@ -24,14 +25,14 @@ pub(super) struct TurnRelay {
 
 impl TurnQueue {
     pub(super) fn new() -> Self {
-        Self(Arc::new(Mutex::new(Instant::now())))
+        Self(Arc::new(Mutex::new(clock::now().at)))
     }
 
     /// Completes at the caller's turn. A cancelled wait uses no turn.
     pub(super) async fn wait(self) {
         let mut next_turn = self.0.lock().await;
-        sleep_until(*next_turn).await;
-        *next_turn = Instant::now() + TURN_INTERVAL;
+        tokio::time::sleep(next_turn.leader_elapsed(clock::now().at)).await;
+        *next_turn = clock::now().at.plus(TURN_INTERVAL);
     }
 }
 
