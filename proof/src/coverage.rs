@@ -44,6 +44,8 @@ counters! {
     MemoryMarkUsed => "free names taken by a mark",
     /// A free name was granted in a memory that was old enough only with the server's uptime.
     UptimeCounted => "free names taken by the uptime",
+    /// A candidate that knew the voters polled them before its first attempt, as a repeated try does.
+    PolledFirst => "known voters polled first",
     /// A refused grant gave a free name a record.
     Pinned => "names pinned",
     /// An attempt paused because its term was ahead of the clock.

@@ -103,7 +103,8 @@ impl Simulation {
             }
             let now = self.hosts[host].moment(self.now_ns);
             client.assume_lease_is_free(now, &self.hosts[host].known);
-            if self.orders.as_mut().is_some_and(|rng| rng.happens(500)) {
+            if self.scenario.protocol == Protocol::Quorate && self.rng.happens(300) {
+                self.coverage.note(Reached::PolledFirst);
                 client.require_first_poll(now);
             }
         }

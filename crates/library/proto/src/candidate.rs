@@ -95,8 +95,8 @@ impl Candidate {
         self.engine.assume_lease_is_free(&mut self.voters, now, known);
     }
 
-    /// Makes the candidate poll before its first attempt after all, as if the voters had refused its grants. Call this
-    /// right after [`Candidate::assume_lease_is_free`], from which it keeps the round trips and the time waited for voters.
+    /// Makes the candidate poll before its first attempt after all. Call this right after
+    /// [`Candidate::assume_lease_is_free`], from which it keeps the round trips and the time waited for voters.
     pub fn require_first_poll(&mut self, now: Moment) {
         self.engine.require_first_poll(&mut self.voters, now);
     }

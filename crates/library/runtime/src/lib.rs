@@ -288,8 +288,8 @@ impl ElectionTask {
             let known: Vec<_> = dependencies.voters.iter().map(ScopedVoter::known).collect();
             let now = clock::now().at;
             candidate.assume_lease_is_free(now, &known);
-            let ElectionSettings { candidate_info, timing, .. } = &self.settings;
-            if self.queueing.is_repeated_try(&candidate_info.election, now, timing.observe_interval) {
+            if self.queueing.needs_first_poll(&self.settings.candidate_info.election, now, &candidate, &known)
+            {
                 candidate.require_first_poll(now);
             }
         }

@@ -42,6 +42,8 @@ pub(super) struct AttemptPlan {
     pub(super) is_queue_turn: bool,
     /// The voters have not been polled: the election is only expected to be free.
     pub(super) expects_free: bool,
+    /// The process has just released this name, and a poll has taken the place of a grant that would have pinned it.
+    pub(super) is_repeated_try: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -170,10 +172,10 @@ impl Attempt {
         if self.has_timed_out(cx) { self.silent.with(self.pending_voters()) } else { self.silent }
     }
 
-    /// Whether a failed attempt is retried without backoff: the voters have not been polled yet, or a whole
-    /// queue waits for this candidate.
+    /// Whether a failed attempt is retried without backoff: the voters have not been polled yet, the name was
+    /// not pinned yet, or a whole queue waits for this candidate.
     pub(super) fn skips_backoff(&self) -> bool {
-        self.plan().expects_free || self.plan().is_queue_turn
+        self.plan().expects_free || self.plan().is_repeated_try || self.plan().is_queue_turn
     }
 
     /// Whether responses come only from voters that were asked, and confirms go to a quorum that has granted.

@@ -34,6 +34,8 @@ pub(super) struct Campaign {
     recently_silent: VoterSet,
     /// The voters have not been polled yet: the election is only expected to be free.
     expects_free: bool,
+    /// See [`AttemptPlan::is_repeated_try`].
+    is_repeated_try: bool,
 }
 
 impl Campaign {
@@ -82,6 +84,7 @@ impl Campaign {
             release,
             is_queue_turn: self.deferral.take_turn() && release.is_some(),
             expects_free: std::mem::take(&mut self.expects_free),
+            is_repeated_try: std::mem::take(&mut self.is_repeated_try),
         })
     }
 
@@ -167,8 +170,12 @@ impl Campaign {
         self.cooldown_ends = self.cooldown_ends.earliest(now.plus(limit));
     }
 
-    pub(super) fn set_expects_free(&mut self, expects_free: bool) {
-        self.expects_free = expects_free;
+    pub(super) fn assume_lease_is_free(&mut self) {
+        self.expects_free = true;
+    }
+
+    pub(super) fn require_first_poll(&mut self) {
+        self.is_repeated_try = std::mem::take(&mut self.expects_free);
     }
 
     pub(super) fn defer(&mut self, by: Duration) {

@@ -68,14 +68,14 @@ impl Engine {
             self.releaser.enable_shared_wait_time();
         }
         if optimistic_grant::assume_free(voters, now, known) {
-            self.campaign.set_expects_free(true);
+            self.campaign.assume_lease_is_free();
             self.poller.skip_first_round(voters, now);
         }
     }
 
     /// See [`super::Candidate::require_first_poll`].
     pub(super) fn require_first_poll(&mut self, voters: &mut Voters, now: Moment) {
-        self.campaign.set_expects_free(false);
+        self.campaign.require_first_poll();
         voters.restart_polling(now);
     }
 

@@ -64,6 +64,7 @@ impl WaitEstimate {
     }
 
     /// Estimates the wait at one voter. Returns `None` if waiting does not help there.
+    /// Each obstacle must also be listed in [`may_cause_wait`].
     fn at(voters: &Voters, releaser: &Releaser, voter: VoterIndex, now: Moment) -> Option<Self> {
         let tracked = &voters[voter];
         if !tracked.is_usable() {

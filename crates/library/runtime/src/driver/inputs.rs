@@ -9,6 +9,7 @@ use quorate_redis::{Notification, Reply, VoterErrorKind};
 use super::leadership::NO_COOLDOWN;
 use super::{Driver, Shutdown, other_leader};
 use crate::control::DesiredState;
+use crate::held_names::LastUse;
 use crate::in_flight::CompletedRequest;
 use crate::metrics_sink::MetricEvent;
 use crate::observed::CandidateActivity;
@@ -117,8 +118,12 @@ impl<W: Work> Driver<W> {
         let is_same_holder = who == self.reporter.voters.who(sent.voter);
         let renewed = self.reporter.record_response(now, completed, self.in_flight.warnings(sent.voter));
         self.attempts.record_response(completed);
-        if let Some(releasing) = &mut self.releasing {
-            releasing.record_response(completed, self.attempts.granted(), &self.core, &self.reporter);
+        if let Some(releasing) = &mut self.releasing
+            && let Some(term) = releasing.record_response(completed, self.attempts.granted(), &self.core)
+        {
+            // In this order, because the caller may try the name again as soon as it is published.
+            self.queueing.record_use(self.reporter.election(), LastUse::Released(*received));
+            self.reporter.publish_released(term);
         }
         if let (Some(holder), VoterResponse::Granted { .. }) = (sent.released_predecessor, response) {
             self.predecessor.record_grant_after_release(holder, sent.voter, *received);

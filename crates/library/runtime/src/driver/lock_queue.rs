@@ -1,12 +1,11 @@
 //! Decides when a lock's candidate enters and leaves the queue of waiters, and whether it polls before its first attempt.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use quorate_proto::{Candidate, Event, Moment};
+use quorate_proto::{Candidate, Event, KnownVoter, Moment};
 
 use super::reporter::Reporter;
-use crate::held_names::HeldNames;
+use crate::held_names::{HeldNames, LastUse};
 use crate::turns::LockQueueClient;
 
 /// A candidate's use of the queue of waiters. Does nothing unless the candidate is a lock.
@@ -36,11 +35,25 @@ impl LockQueueing {
         self.queue_client.as_ref().is_some_and(|queue_client| queue_client.has_queued_behind_others)
     }
 
-    /// Whether this is a try of a name that the process has held within the last `poll_interval`. Voters refuse its grant
-    /// unless the process has polled them since the release. A lock that waits polls while it checks the queue.
-    pub(crate) fn is_repeated_try(&self, name: &str, now: Moment, poll_interval: Duration) -> bool {
-        self.queue_client.is_none()
-            && self.last_held(name).is_some_and(|held_at| now.observer_elapsed(held_at) < poll_interval)
+    /// Whether this is a try whose grants the voters would refuse, because the process has not polled them since it
+    /// released `name`. A lock that waits polls anyway, while it checks the queue.
+    ///
+    /// A try does not poll before the release is complete: the poll could overtake it, and show the lock as taken.
+    pub(crate) fn needs_first_poll(
+        &self,
+        name: &str,
+        now: Moment,
+        core: &Candidate,
+        known: &[Option<KnownVoter>],
+    ) -> bool {
+        let (None, Some(LastUse::Released(released_at))) = (&self.queue_client, self.last_use(name)) else {
+            return false;
+        };
+        let was_polled_since = |voter: &usize| {
+            known[*voter].is_some_and(|known| released_at.is_at_or_before(known.reading.sent))
+        };
+        now.observer_elapsed(released_at) < core.settings().timing.observe_interval
+            && !core.list().for_leases().is_quorum((0..known.len()).filter(was_polled_since).collect())
     }
 
     /// Checks the queue first if this process has recently held `name`: a previous holder must not overtake the
@@ -48,20 +61,20 @@ impl LockQueueing {
     ///
     /// Call this method before the core campaigns, and pass the returned event to the core.
     pub(super) fn begin(&mut self, name: &str) -> Option<Event> {
-        if std::mem::replace(&mut self.has_begun, true) || self.last_held(name).is_none() {
+        if std::mem::replace(&mut self.has_begun, true) || self.last_use(name).is_none() {
             return None;
         }
         Some(self.queue_client.as_mut()?.peek())
     }
 
-    fn last_held(&self, name: &str) -> Option<Moment> {
-        self.held_names.as_ref()?.last_held(name)
+    fn last_use(&self, name: &str) -> Option<LastUse> {
+        self.held_names.as_ref()?.last_use(name)
     }
 
-    /// Remembers that this process holds the lock `name`, for its next request of that name.
-    pub(super) fn record_held(&self, name: &str, now: Moment) {
+    /// Remembers what this process has done with the lock `name`, for its next request of that name.
+    pub(super) fn record_use(&self, name: &str, last_use: LastUse) {
         if let Some(names) = &self.held_names {
-            names.record(name, now);
+            names.record(name, last_use);
         }
     }
 

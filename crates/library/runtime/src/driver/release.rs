@@ -32,6 +32,7 @@ pub(super) struct PendingRelease {
     ballot: Ballot,
     sent_to: VoterSet,
     acknowledged_by: VoterSet,
+    is_released: bool,
     is_logged: bool,
     missed: Vec<MissedRelease>,
 }
@@ -50,6 +51,7 @@ impl PendingRelease {
             ballot,
             sent_to: VoterSet::EMPTY,
             acknowledged_by: VoterSet::EMPTY,
+            is_released: false,
             is_logged: false,
             missed: Vec::new(),
         }
@@ -86,8 +88,7 @@ impl PendingRelease {
             .then_some(REMAINING_RELEASES_DELAY)
     }
 
-    /// Records a response, and publishes the term as released once enough voters are free to elect a
-    /// successor.
+    /// Records a response. Returns the term, once, when enough voters are free to elect a successor.
     ///
     /// Only voters that `granted` this ballot count. A process may exit as soon as its term is published as
     /// released, and its remaining releases may then be lost. So a voter that did not grant this ballot may
@@ -97,17 +98,15 @@ impl PendingRelease {
         CompletedRequest { sent, reply }: &CompletedRequest,
         granted: VoterSet,
         core: &Candidate,
-        reporter: &Reporter,
-    ) {
+    ) -> Option<Term> {
         // A voter that lost its data holds no lease, so it counts as released. A voter may be asked twice.
         let is_acknowledged = matches!(reply.response, VoterResponse::Released | VoterResponse::Amnesia);
         if is_acknowledged && sent.ballot_to_release == Some(self.ballot) && self.sent_to.contains(sent.voter)
         {
             self.acknowledged_by.insert(sent.voter);
         }
-        if core.list().for_leases().is_quorum(self.acknowledged_by.intersection(granted)) {
-            reporter.publish_released(self.term);
-        }
+        let has_quorum = core.list().for_leases().is_quorum(self.acknowledged_by.intersection(granted));
+        (has_quorum && !std::mem::replace(&mut self.is_released, true)).then_some(self.term)
     }
 
     pub(super) fn record_missed(&mut self, request: &SentRequest, acknowledgement: oneshot::Receiver<()>) {

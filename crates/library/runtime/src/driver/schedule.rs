@@ -9,6 +9,7 @@ use super::Driver;
 use super::lock_queue::LeaseInterest;
 use super::reporter::Obstacles;
 use super::wait_report::try_lock_cannot_succeed;
+use crate::held_names::LastUse;
 use crate::metrics_sink::OperationKind;
 use crate::port::Work;
 
@@ -97,7 +98,7 @@ impl<W: Work> Driver<W> {
 
     fn update_lock_queue(&mut self) {
         let interest = if self.leadership.is_leading() {
-            self.queueing.record_held(self.reporter.election(), self.last_event_at);
+            self.queueing.record_use(self.reporter.election(), LastUse::Held);
             LeaseInterest::Holds
         } else if self.is_campaigning() && self.leadership.is_work_idle() {
             LeaseInterest::Wants
