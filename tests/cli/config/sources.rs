@@ -71,6 +71,16 @@ fn unset_timings_derive_from_ttl() {
     }
 }
 
+#[test]
+fn poll_interval_is_shortened_if_renewals_would_be_too_rare() {
+    let printed = |more: &str| {
+        let timing = format!("timing: {{renewInterval: 200ms, observeInterval: 2500ms, {more}}}\n");
+        line(&ConfigFixture::valid_with(&timing).assert_accepted(), "observeInterval").to_owned()
+    };
+    assert_eq!(printed("stopGrace: 3s"), "observeInterval: 2s500ms");
+    assert_eq!(printed("stopGrace: 5s, fenceMargin: 2500ms"), "observeInterval: 948ms");
+}
+
 fn loaded(variables: &[(&str, &str)], host_name: Option<&str>) -> Config {
     let fixture = ConfigFixture::valid_with("");
     let flags = Flags { file: Some(fixture.directory().join("quorate.yaml")), ..Flags::default() };

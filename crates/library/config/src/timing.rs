@@ -54,7 +54,7 @@ pub(super) fn validate(validator: &mut Validator<'_>) -> Option<ElectionTiming> 
         drain_timeout: drain_timeout?,
     };
     let checked = check_renewal_margin(&timing, |key| validator.raw_value(key));
-    validator.record(checked).map(|()| timing)
+    validator.record(checked).map(|()| timing.with_frequent_enough_polls())
 }
 
 /// The TTL from `timing.ttl` or from `timing.preset`. The source with the higher precedence wins. Within one

@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use quorate_proto::{
-    MAX_TTL, MIN_TTL, Timing, default_fence_margin, default_stop_grace, required_ttl, words,
+    MAX_TTL, MIN_TTL, Timing, default_fence_margin, default_stop_grace, required_ttl, whole_ms, words,
 };
 
 /// The minimum of intervals and timeouts. Shorter intervals would send a voter more than a hundred requests a
@@ -105,6 +105,17 @@ impl ElectionTiming {
     #[must_use]
     pub fn survives_missed_renewal(&self) -> bool {
         self.required_ttl() < self.core.ttl
+    }
+
+    /// Shortens the polling interval, if necessary, so that the work survives one missed renewal although a leader renews
+    /// at most once per poll.
+    #[must_use]
+    pub fn with_frequent_enough_polls(self) -> Self {
+        let spare = self.core.ttl.saturating_sub(self.required_ttl());
+        let extra_ms = whole_ms(spare / 2).saturating_sub(1);
+        let observe_interval =
+            self.core.observe_interval.min(self.core.renew_interval + Duration::from_millis(extra_ms));
+        Self { core: Timing { observe_interval, standby_interval: observe_interval, ..self.core }, ..self }
     }
 
     /// The exclusive upper bound of the stop grace at which the work still survives one missed renewal.

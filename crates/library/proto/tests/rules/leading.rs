@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorate_proto::{
-    Action, Bug, CandidateSettings, Cooldown, EndReason, Event, Mutation, Operation, leader_validity,
+    Action, Bug, CandidateSettings, Cooldown, EndReason, Event, Mutation, Operation, Timing, leader_validity,
 };
 
 use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
@@ -29,6 +29,20 @@ fn leader_renews_and_polls_at_default_intervals() {
         sim.count_requests(since, |_, voter, op| voter == 0 && matches!(op, Operation::Observe { .. }));
     assert!((48..=52).contains(&confirms), "{confirms}");
     assert!((190..=210).contains(&observes), "{observes}");
+}
+
+#[test]
+fn renew_interval_below_poll_interval_renews_once_per_poll() {
+    let mut sim = Simulator::new(3, 1, Mutation::none());
+    let timing = Timing { renew_interval: TTL / 50, ..sim.settings().timing };
+    sim.start_with(0, CandidateSettings { timing, ..sim.settings() });
+    sim.advance(2 * TTL);
+
+    let since = sim.now();
+    sim.advance(TTL);
+    let confirms =
+        sim.count_requests(since, |_, voter, op| voter == 0 && matches!(op, Operation::Confirm { .. }));
+    assert!((19..=21).contains(&confirms), "{confirms}");
 }
 
 #[test]
