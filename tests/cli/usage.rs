@@ -259,6 +259,9 @@ fn misplaced_url_error_hides_password() {
         vec!["run", "--key-prefix", "-redis://user:hunter2@host"],
         vec!["run", "--listen", "redis://user:hunter2@host"],
         vec!["run", "--log-level", "redis://user:hunter2@host"],
+        vec!["run", "redis-cli -h host -a hunter2 --tls"],
+        vec!["status", "--voter", "--tls -h host --pass hunter2"],
+        vec!["status", "--voter", "-a hunter2 -h host"],
     ] {
         let Output { status, stdout, stderr } = quorate(&arguments);
         let reported = String::from_utf8([stdout, stderr].concat()).unwrap();

@@ -9,7 +9,11 @@ use quorate_redis::MASK;
 #[must_use]
 pub fn masked(text: &str) -> Cow<'_, str> {
     let may_be_url = text.contains("://") || (text.contains('@') && !text.starts_with('/'));
-    if may_be_url || is_connection_string(text) { masked_url(text).into() } else { text.into() }
+    if may_be_url || is_connection_string(text) || has_password_option(text) {
+        masked_url(text).into()
+    } else {
+        text.into()
+    }
 }
 
 /// Masks a URL, or a text that was given as a URL: everything before the last `@`, and after a `?`. A URL
@@ -57,6 +61,11 @@ pub(super) fn is_connection_string(text: &str) -> bool {
 /// Whether `text` has several words. Any of them may be a password, as in `redis-cli -h HOST -a PASSWORD`.
 pub(super) fn has_blanks(text: &str) -> bool {
     text.trim().contains(char::is_whitespace)
+}
+
+/// Whether `text` has several words, and one is an option by which `redis-cli` takes a password.
+fn has_password_option(text: &str) -> bool {
+    has_blanks(text) && text.split_whitespace().any(|word| ["-a", "--pass"].contains(&word))
 }
 
 /// Whether the text before the first `/`, `?` or `#` is a host, with a port or without.
