@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{Write, read_to_string};
 use std::net::{SocketAddr, TcpStream};
+use std::thread;
 use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, eventually, leader_and_standby, throughout};
@@ -210,10 +211,17 @@ fn switchover_to_leader_ignores_status_of_crashed_namesake() {
     for server in &fixture.voters.servers {
         server.command(&["SET", "quorate:{orders}:notes:candidates", &notes]).unwrap();
     }
-    let agent = fixture.exec("one", &[], WORK_SCRIPT);
-    eventually("it serves", || is_ready_leader(&agent));
+    let agent = fixture.exec("one", &["--readiness-probe", &file_probe(&fixture, "ready", 1)], WORK_SCRIPT);
+    agent.wait_for_log("command started");
+    wait_until_eligible(&fixture, "one");
 
-    let (code, message) = switch_over(&fixture, "one", &["--ready-timeout=20s"]);
+    // The work gets ready while the command waits.
+    let (code, message) = thread::scope(|scope| {
+        let waiting = scope.spawn(|| switch_over(&fixture, "one", &["--ready-timeout=1m"]));
+        throughout(Duration::from_secs(6), || assert!(!waiting.is_finished()));
+        fs::write(fixture.path("ready"), "").unwrap();
+        waiting.join().unwrap()
+    });
     assert!(code == Some(0) && message.contains("leads already"), "{message}");
     let response = post_switchover(agent.address, "one");
     assert!(response.starts_with("HTTP/1.1 200"), "{response}");
