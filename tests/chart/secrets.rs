@@ -89,7 +89,7 @@ fn unchanged_secret_causes_no_warning() {
 }
 
 #[test]
-fn template_in_secret_name_is_refused() {
+fn template_or_blank_as_secret_name_is_refused() {
     let own_voter = "--set=voters[0].name=a,voters[0].url=rediss+sentinel://a/main,allowSingleVoter=true";
     let sections =
         ["bundledVoters", "auth", "tls", "voters[0].auth", "voters[0].sentinelAuth", "voters[0].tls"];
@@ -100,8 +100,10 @@ fn template_in_secret_name_is_refused() {
             let render = |name: &str| {
                 template(helm, &chart(), &[voters, &format!("--set-literal={section}.existingSecret={name}")])
             };
-            let error = render("{{ .Release.Name }}-redis").unwrap_err();
-            assert!(error.contains("existingSecret") && error.contains("pattern"), "{section}: {error}");
+            for name in ["{{ .Release.Name }}-redis", " "] {
+                let error = render(name).unwrap_err();
+                assert!(error.contains("existingSecret") && error.contains("pattern"), "{section}: {error}");
+            }
             assert!(render("redis.shop-1").unwrap().contains("secretName: redis.shop-1"), "{section}");
         }
     }
