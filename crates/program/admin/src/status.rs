@@ -1,6 +1,6 @@
 //! Asks the voters who leads.
 //!
-//! Changes nothing at the voters, except that a poll removes stale lease keys of Quorate, as candidates' polls do.
+//! Changes nothing at the voters, except that a poll removes a stale lease key that would outlast any lease.
 
 pub(crate) mod all;
 pub(crate) mod bundled;
