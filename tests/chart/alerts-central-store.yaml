@@ -94,6 +94,24 @@ tests:
         eval_time: 5m
         exp_samples: []
 
+  - name: kube-state-metrics overrules failed scrapes of the injector, although it alone has the label
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="n",pod="release-quorate-injector-a"}', values: '1 0x5'}
+      - {series: 'kube_deployment_status_replicas_available{cluster="east",namespace="n",deployment="release-quorate-injector"}', values: '1x6'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="QuorateInjectorDown"}', eval_time: 5m, exp_samples: []}
+
+  - name: two leaders whose collectors each scrape localhost
+    interval: 1m
+    input_series:
+      - {series: 'quorate_is_leader{namespace="n",election="l",instance="localhost:9797",k8s_pod_name="a"}', values: 1x2}
+      - {series: 'quorate_leader_tenure_seconds{namespace="n",election="l",instance="localhost:9797",k8s_pod_name="a"}', values: 60+60x2}
+      - {series: 'quorate_is_leader{namespace="n",election="l",instance="localhost:9797",k8s_pod_name="b"}', values: 1x2}
+      - {series: 'quorate_leader_tenure_seconds{namespace="n",election="l",instance="localhost:9797",k8s_pod_name="b"}', values: 60+60x2}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="QuorateSplitBrain"})', eval_time: 2m, exp_samples: [{labels: '{}', value: 1}]}
+
   - name: the series of a healthy injector get the label
     interval: 1m
     input_series:

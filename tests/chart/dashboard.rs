@@ -257,3 +257,19 @@ fn overview_shows_two_leaders_of_election_that_spans_clusters() {
     });
     assert_panels(&input, &[panel_check("Leaders", 0, &[(EAST, 1), (WEST, 1), (r#"namespace="n""#, 2)])]);
 }
+
+/// Only the rules for hosts keep the label `job`. They count hosts that share `pod` and `instance`, and ignore `cluster`.
+#[test]
+fn overview_shows_two_leaders_on_hosts_that_scrape_localhost() {
+    let target = r#"job="quorate",namespace="n",election="billing""#;
+    let host = |name| {
+        let series = |metric| format!(r#"quorate_{metric}{{{target},pod="localhost:9797",host="{name}"}}"#);
+        ["set_size", "set_led"].map(|metric| json!({"series": series(metric), "values": "1x2"})).to_vec()
+    };
+    let alert =
+        json!({"series": format!(r#"ALERTS{{alertname="QuorateSplitBrain",{target}}}"#), "values": "1x2"});
+    assert_panels(
+        &[host("a"), host("b"), vec![alert]],
+        &[panel_check("Leaders", 0, &[(r#"namespace="n""#, 2)])],
+    );
+}

@@ -902,7 +902,8 @@ data:
   podsWith, …With        each of these, open for further matchers: `up{{ .podsWith }}pod="a"}`
   scope, by              the labels that tell apart namespaces, and elections
   perCandidate           the grouping that merges the series of two jobs that scrape one candidate. The plain file merges nothing:
-                         it selects by job, and hosts that each scrape `localhost` have the same `pod` and `instance`
+                         it selects by job, and hosts that each scrape `localhost` have the same `pod` and `instance`.
+                         A collector in a sidecar scrapes `localhost`, too, and names its pod by `k8s_pod_name`
   cluster                `cluster, ` for the start of another list of labels; empty in the plain rule file
   alertScope             `scope`, for a join with ALERTS
   threshold, window      from the values, or the defaults; the window also as `seconds` and `windowInWords`
@@ -974,7 +975,7 @@ data:
 {{- $overridesCluster := and (not .group.isPlain) (hasKey $userLabels "cluster") -}}
 {{- $context := merge (dict
       "scope" $scope "by" (print $scope ", election")
-      "perCandidate" (ternary "without ()" (printf "by (%s, election, pod, instance, kind, voter, reason)" $scope) .group.isPlain)
+      "perCandidate" (ternary "without ()" (printf "by (%s, election, pod, k8s_pod_name, instance, kind, voter, reason)" $scope) .group.isPlain)
       "cluster" (ternary "" "cluster, " .group.isPlain) "alertScope" (ternary "namespace" $scope $overridesCluster)
       "threshold" (default .alert.threshold .own.threshold)
       "window" $window "seconds" (div (include "quorate-sidecar.milliseconds" $window) 1000)
@@ -1527,8 +1528,9 @@ max {{ .perCandidate }} (
     ) unless on ({{ .cluster }}namespace) (
       up{{ .injector.pods }} == 1 or kube_deployment_status_replicas_available{{ .injector.deployment }} > 0
     )
-    {{- /* A monitor's relabelings may set `cluster`, which kube-state-metrics then lacks. */}}
+    {{- /* Relabelings may give `cluster` only to kube-state-metrics, or only to the injector's targets. */}}
     {{- if .cluster }}
+    unless on (cluster, namespace) group by (namespace) (kube_deployment_status_replicas_available{{ .injector.deployment }} > 0)
     unless on (namespace) kube_deployment_status_replicas_available{{ trimSuffix "}" .injector.deployment }},cluster=""} > 0
     {{- end }}
   for: 2m

@@ -50,8 +50,9 @@
     ) unless on ({{ .cluster }}namespace) (
       up{{ .injector.pods }} == 1 or kube_deployment_status_replicas_available{{ .injector.deployment }} > 0
     )
-    {{- /* A monitor's relabelings may set `cluster`, which kube-state-metrics then lacks. */}}
+    {{- /* Relabelings may give `cluster` only to kube-state-metrics, or only to the injector's targets. */}}
     {{- if .cluster }}
+    unless on (cluster, namespace) group by (namespace) (kube_deployment_status_replicas_available{{ .injector.deployment }} > 0)
     unless on (namespace) kube_deployment_status_replicas_available{{ trimSuffix "}" .injector.deployment }},cluster=""} > 0
     {{- end }}
   for: 2m
