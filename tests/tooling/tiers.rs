@@ -71,7 +71,7 @@ fn make_test_lists_only_failed_tests() {
     for make in ["make test", "PATH=$PWD/bin:$PATH make test"] {
         let text = run(&checkout, make).unwrap();
         assert!(text.contains("2 passed") && !text.contains("campaigns::"), "{text}");
-        let (_, last_line) = text.split_once("have passed.\n").expect(&text);
+        let (_, last_line) = text.split_once("have passed.\n").unwrap_or_default();
         assert!(last_line.contains(".ci/run --all") && last_line.lines().count() == 1, "{text}");
         let text = run(&checkout, &format!("BROKEN=yes {make}")).unwrap_err();
         assert!(text.contains("two lead") && !text.contains("have passed"), "{text}");

@@ -78,7 +78,7 @@ fn try_succeeds_if_it_overtakes_release_of_dropped_lock() {
             drop(lock);
         };
         let (next, ()) = tokio::join!(voters.lock(NAME).try_take(), dropping);
-        next.unwrap();
+        next.unwrap().release().await;
     });
 }
 
@@ -98,8 +98,8 @@ fn repeated_try_does_not_back_off_after_release_in_its_group() {
         };
         let began = time::now();
         let (lock, ()) = tokio::join!(voters.lock(NAME).try_take(), releasing);
-        lock.unwrap();
         assert!(since(began) < 8 * 2 * MS, "a backoff alone takes eight round trips: {:?}", since(began));
+        lock.unwrap().release().await;
     });
 }
 
@@ -115,6 +115,6 @@ fn repeated_tries_alone_readmit_restarted_voter() {
         }
 
         break_links(&process.world, links(None, 1), LinkFault::RequestsHeld, TTL);
-        voters.lock(NAME).try_take().await.unwrap();
+        voters.lock(NAME).try_take().await.unwrap().release().await;
     });
 }
