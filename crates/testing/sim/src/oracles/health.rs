@@ -9,6 +9,7 @@ use crate::time::{Span, overlap};
 
 /// After a fault, to notice a dead connection and open a new one: a poll's interval, a voter timeout and an attempt.
 const RECONNECT_TIME: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const VOTER_TIMEOUT: Duration = Duration::from_millis(500);
 /// The longest one without a fault, at any TTL.
 const ROUND_TRIP: Duration = Duration::from_millis(30);
@@ -171,8 +172,18 @@ fn first_reached(history: &History, voter: usize, started: Duration) -> Duration
     };
     let hindrances =
         history.faults.iter().filter(|&&(_, fault)| affects_voter(fault, voter) && !is_harmless(fault));
-    let asked = end_of_common_stall(history, started).unwrap_or(started);
+    let wanted = start_of_next_candidate(history, started).unwrap_or(started);
+    let asked = end_of_common_stall(history, wanted).unwrap_or(wanted);
     hindrances.fold(asked, |reached, (span, _)| if span.contains(&reached) { span.end } else { reached })
+}
+
+/// When the next wait begins, if `at` this time nobody waits, and nobody holds a lease until its next poll.
+fn start_of_next_candidate(history: &History, at: Duration) -> Option<Duration> {
+    let polled = at + history.scaled(POLL_INTERVAL);
+    if history.tenures.iter().any(|tenure| tenure.span.start <= at && tenure.span.end > polled) {
+        return None;
+    }
+    history.waits.iter().filter(|wait| wait.span.end > at).map(|wait| wait.span.start.max(at)).min()
 }
 
 /// When the first host runs again, if the hosts of all candidates are stalled `at` this time.

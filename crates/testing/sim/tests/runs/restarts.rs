@@ -98,3 +98,24 @@ fn pause_ends_leadership_that_survived_restart_of_only_voter() {
     });
     assert_no_loss(&history);
 }
+
+/// Nobody polls the restarted voter for a TTL, so its wait begins only with the next lock.
+#[test]
+fn wait_for_restarted_voter_counts_from_first_try() {
+    let history = run(async |world| {
+        let first = world.start(0, |process| locks::worker(process, 1, 1));
+        sleep(3 * TTL).await;
+        first.shutdown.cancel();
+        sleep(2 * TTL).await;
+        restart_empty(world, 0);
+        break_links(world, links(None, 1), LinkFault::Reset, NEVER);
+        sleep(TTL).await;
+
+        let earlier = holders(world).len();
+        world.start(1, |process| locks::worker(process, 1, 1));
+        sleep(2 * TTL + SECOND).await;
+        assert!(holders(world).len() > earlier);
+    });
+    let verdict = quorate_sim::oracles::Verdict::of(&history);
+    assert!(verdict.violations.is_empty(), "{verdict:?}");
+}
