@@ -183,7 +183,9 @@ fn start_of_next_candidate(history: &History, at: Duration) -> Option<Duration> 
     if history.tenures.iter().any(|tenure| tenure.span.start <= at && tenure.span.end > polled) {
         return None;
     }
-    history.waits.iter().filter(|wait| wait.span.end > at).map(|wait| wait.span.start.max(at)).min()
+    // A process that is shutting down ends its wait at once, without a request.
+    let waits = history.waits.iter().filter(|wait| wait.span.end > at && !wait.span.is_empty());
+    waits.map(|wait| wait.span.start.max(at)).min()
 }
 
 /// When the first host runs again, if the hosts of all candidates are stalled `at` this time.
