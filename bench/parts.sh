@@ -58,6 +58,6 @@ measure() {
 }
 
 [ $# -gt 0 ] || set -- rivals:bare quorate:election "${hand_overs[@]}" quorate:hand-over-3 rivals:redlock quorate:leases rivals:redsync \
-    quorate:locks-3 quorate:server-time quorate:exec-start quorate:exec-next quorate:crash quorate:quorum-loss quorate:idle \
-    quorate:exec-loss quorate:many quorate:idle-elections quorate:names rivals:wrappers go:controllers deployed
+    quorate:server-time quorate:exec-start quorate:exec-next quorate:crash quorate:quorum-loss quorate:idle \
+    quorate:exec-loss quorate:many quorate:idle-elections quorate:names rivals:wrappers go:controllers quorate:locks-3 deployed
 measure "$@"
