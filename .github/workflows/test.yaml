@@ -52,7 +52,7 @@ jobs:
       # Unlike make, it fails if a test could not try its case.
       - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run ${FULL:+--all} "$TARGET"
       - if: failure()
-        run: sudo chmod --recursive a+rX ~/.cache/quorate
+        run: sudo chmod --recursive a+rX ~/.cache/quorate || true
       - if: failure()
         uses: actions/upload-artifact@v6
         with:
