@@ -42,19 +42,28 @@ spec:
               (kube_daemonset_status_desired_number_scheduled == kube_daemonset_status_updated_number_scheduled)
                 - kube_daemonset_status_number_available
             )
-        # The standbys, and each workload that lacks no Ready pods but them.
+        # How many such standbys each workload has.
+        - record: quorate:standby_pods
+          expr: |
+            count by (cluster, namespace, deployment) (
+              label_replace(quorate:unready_standby{workload_type="deployment"}, "deployment", "$1", "workload", "(.+)")
+            )
+            or count by (cluster, namespace, statefulset) (
+              label_replace(quorate:unready_standby{workload_type="statefulset"}, "statefulset", "$1", "workload", "(.+)")
+            )
+            or count by (cluster, namespace, daemonset) (
+              label_replace(quorate:unready_standby{workload_type="daemonset"}, "daemonset", "$1", "workload", "(.+)")
+            )
+        # The standbys, and each workload that lacks no Ready pods but them. The last part ignores a label `cluster` that did not come
+        # from kube-state-metrics, but from a rule, as with the stack's value `defaultRules.additionalRuleLabels`.
         - record: quorate:unready_by_design
           expr: |
             max by (cluster, namespace, pod) (quorate:unready_standby)
-            or count by (cluster, namespace, deployment) (
-              label_replace(quorate:unready_standby{workload_type="deployment"}, "deployment", "$1", "workload", "(.+)")
-            ) >= max by (cluster, namespace, deployment) (quorate:unavailable_pods)
-            or count by (cluster, namespace, statefulset) (
-              label_replace(quorate:unready_standby{workload_type="statefulset"}, "statefulset", "$1", "workload", "(.+)")
-            ) >= max by (cluster, namespace, statefulset) (quorate:unavailable_pods)
-            or count by (cluster, namespace, daemonset) (
-              label_replace(quorate:unready_standby{workload_type="daemonset"}, "daemonset", "$1", "workload", "(.+)")
-            ) >= max by (cluster, namespace, daemonset) (quorate:unavailable_pods)
+            or max by (cluster, namespace, deployment, statefulset, daemonset) (quorate:standby_pods)
+              >= max by (cluster, namespace, deployment, statefulset, daemonset) (quorate:unavailable_pods)
+            or max by (cluster, namespace, deployment, statefulset, daemonset) (
+              quorate:standby_pods unless on (cluster) kube_pod_container_status_ready
+            ) >= ignoring (cluster) group_left () max by (namespace, deployment, statefulset, daemonset) (quorate:unavailable_pods)
         # The inhibited alerts keep firing during a failover, so this one has to outlast it. They wait 15 minutes themselves, so a real
         # fault is reported no later than without Quorate.
         - alert: QuorateStandby

@@ -150,6 +150,21 @@ fn standby_alert_fires_if_only_some_series_have_cluster_label() {
     assert_standby_cases(&cases(["", "", "ruler"]), &with_ruler_label(standby_rules()));
     assert_standby_cases(&cases(["east", "", ""]), &standby_rules());
     assert_standby_cases(&cases(["", "east", "east"]), &standby_rules());
+    // The stack's value `defaultRules.additionalRuleLabels` labels only what the stack records.
+    assert_standby_cases(&cases(["", "", "east"]), &standby_rules());
+    assert_standby_cases(&cases(["west", "west", "east"]), &standby_rules());
+}
+
+#[test]
+fn standby_does_not_inhibit_alert_of_broken_workload_if_only_recorded_series_have_cluster_label() {
+    let mut cases = Vec::new();
+    for kind in 0..KINDS.len() {
+        for changed in [&[("available", "0x20")], &[("updated", "1x20")]] {
+            let broken = Workload { kind, changed, inhibited: [true, false], ..HEALTHY };
+            cases.push(store_case(&[Workload { clusters: ["", "", "east"], ..broken }]));
+        }
+    }
+    assert_standby_cases(&cases, &standby_rules());
 }
 
 #[test]
