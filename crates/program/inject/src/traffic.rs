@@ -14,7 +14,7 @@ use serde_json::Value;
 use crate::neighbours::Neighbours;
 use crate::record::InjectionRecord;
 use crate::workload::{Kind, Workload};
-use crate::{Error, PodGroup, Report, manifests};
+use crate::{Error, PodGroup, Readiness, Report, earlier_settings, manifests};
 
 /// The workloads, and the objects of earlier injections, that the first pass over the input has collected.
 #[derive(Default)]
@@ -36,6 +36,8 @@ struct Backend {
     former_record: Option<InjectionRecord>,
     /// Whether the workload had 0 replicas in the input.
     was_scaled_down: bool,
+    /// Whether only the leader's pod was Ready in the input.
+    had_leader_readiness: bool,
     /// Whether the workload was read from a cluster.
     is_live: bool,
     /// The index of the workload's report. `None` if the workload was skipped.
@@ -54,6 +56,8 @@ impl RelatedObjects {
             former_record: record(before),
             is_live: before.is_live(),
             was_scaled_down: before.spec().replicas() == Some(0),
+            had_leader_readiness: earlier_settings::recover(before)
+                .is_some_and(|settings| settings.readiness == Readiness::Leader),
             workload: after,
             report,
             has_service: false,

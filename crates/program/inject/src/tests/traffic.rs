@@ -6,7 +6,7 @@ use super::{
     BILLING_MANIFEST, documents, injected, pod, refusal, removed, settings, sidecar, work, workload,
 };
 use crate::fields::items;
-use crate::{Settings, Traffic, inject, remove};
+use crate::{Readiness, Settings, Traffic, inject, remove};
 
 const ROLE: &str = "quorate.dev/role";
 
@@ -197,12 +197,15 @@ fn labelling_by_hand_is_not_advised_for_service_that_routes_by_label_alone() {
 }
 
 #[test]
-fn only_leader_is_to_be_labelled_by_hand_among_running_candidates() {
-    let (running, _) =
-        injected(&json!([service(&json!({"app": "a"})), server("Deployment", "a")]), &settings());
-    let (_, report) = injected(&running, &leader_traffic());
-    assert!(report.contains("`kubectl label pod LEADER quorate.dev/role=leader`"), "{report}");
-    assert!(!report.contains("kubectl label pods"), "{report}");
+fn only_leader_is_to_be_labelled_by_hand_if_standbys_are_ready() {
+    let input = json!([service(&json!({"app": "a"})), server("Deployment", "a")]);
+    for (readiness, is_only_leader) in [(Readiness::Candidate, true), (Readiness::Leader, false)] {
+        let (running, _) = injected(&input, &Settings { readiness, ..settings() });
+        let (_, report) = injected(&running, &leader_traffic());
+        let names_leader = report.contains("`kubectl label pod LEADER quorate.dev/role=leader`");
+        assert_eq!(names_leader, is_only_leader, "{report}");
+        assert_eq!(report.contains("kubectl label pods"), !is_only_leader, "{report}");
+    }
 }
 
 #[test]

@@ -181,8 +181,8 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
             format!(
                 "remove publishNotReadyAddresses from {service}, run inject again, and add that field after the rollout"
             )
-        } else if backend.former_record.is_some() {
-            // These pods are candidates already, so all but one of them run no work.
+        } else if backend.former_record.is_some() && !backend.had_leader_readiness {
+            // These pods are candidates already, so all but one of them are Ready without running the work.
             format!(
                 "label the present leader, if you have not: `kubectl label pod LEADER{namespace} {key}={LEADER_LABEL_VALUE}`"
             )
