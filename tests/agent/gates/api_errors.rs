@@ -281,3 +281,20 @@ fn failing_credential_plugin_logs_its_reason_and_no_secret() {
         assert!(errors[0].to_string().contains(reason), "{errors:?}");
     }
 }
+
+#[test]
+fn invalid_kubeconfig_logs_its_line_and_no_secret() {
+    let voters = Voters::warmed_up(3, TTL);
+    let api_server = MockApiServer::new(pod_handler());
+
+    for third_line in ["  user: {token: s3cret", "  user: s3cret"] {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, format!("users:\n- name: a\n{third_line}")).unwrap();
+
+        let launch = api_server.launch(Launch::new("a", voters.urls(), TTL), &LABEL);
+        let candidate = launch.environment("KUBECONFIG", file.path().to_str().unwrap()).start();
+        let errors = candidate.wait_for_log("cannot update the Kubernetes object");
+        assert!(!candidate.log().contains("s3cret"), "{errors:?}");
+        assert!(errors[0].to_string().contains("the kubeconfig is invalid at line 3, column"), "{errors:?}");
+    }
+}

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use kube::Config;
 use kube::client::AuthError;
-use kube::config::KubeConfigOptions;
+use kube::config::{KubeConfigOptions, KubeconfigError};
 
 /// How long one request may take, connecting included: twice what Kubernetes promises for a healthy API
 /// server.
@@ -103,7 +103,9 @@ fn one_line(cause: &str) -> String {
 
 /// Formats an error and its causes, separated by colons.
 pub fn error_chain(error: &(dyn Error + 'static)) -> String {
-    if let Some(text) = successors(Some(error), |&cause| cause.source()).find_map(describe_plugin_failure) {
+    let without_secrets =
+        |cause| describe_plugin_failure(cause).or_else(|| describe_invalid_kubeconfig(cause));
+    if let Some(text) = successors(Some(error), |&cause| cause.source()).find_map(without_secrets) {
         return text;
     }
     let mut text = error.to_string();
@@ -132,6 +134,14 @@ fn describe_plugin_failure(error: &(dyn Error + 'static)) -> Option<String> {
         AuthError::AuthExecParse(_) => Some("the credential plugin printed no ExecCredential".to_owned()),
         _ => None,
     }
+}
+
+/// Says where a kubeconfig cannot be parsed. kube's own text quotes the lines around that place, which may
+/// hold a token.
+fn describe_invalid_kubeconfig(error: &(dyn Error + 'static)) -> Option<String> {
+    let KubeconfigError::Parse(cause) = error.downcast_ref()? else { return None };
+    let place = cause.location().map(|place| format!(" at line {}, column {}", place.line(), place.column()));
+    Some(format!("the kubeconfig is invalid{}", place.unwrap_or_default()))
 }
 
 #[cfg(test)]
