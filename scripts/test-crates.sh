@@ -60,10 +60,14 @@ check_contents() { # folder of a package
 write_project() {
     local folder
     install -D -m 644 examples/lock.rs "$project/src/main.rs"
+    mkdir "$project/src/bin"
+    printf 'fn main() { prometheus::register(Box::new(quorate::Metrics::default())).unwrap(); }\n' >"$project/src/bin/metrics.rs"
     cp -R .cargo Cargo.lock rust-toolchain.toml "$project"
     {
         printf '[package]\nname = "quorate-user"\nedition = "2024"\n\n'
-        printf '[dependencies]\nquorate = { version = "%s", features = ["test-features"] }\n' "$version"
+        printf '[dependencies]\nquorate = { version = "%s", features = ["test-features", "prometheus-0-14"] }\n' "$version"
+        # Its default features, which the checkout leaves out, change the types of that crate for our code, too.
+        printf 'prometheus = "0.14"\n'
         printf 'tokio = { version = "1", features = ["macros", "rt-multi-thread", "time"] }\n\n'
         sed -n '/^\[profile.dev\]/,/^$/p' Cargo.toml
         printf '[patch.crates-io]\n'
@@ -93,6 +97,7 @@ output=$("$checkout/scripts/unshare.sh" --net --pid --fork --kill-child --mount-
     done
     cargo build --offline --target-dir target --package quorate-user --package quorate
     target/debug/quorate version >&2
+    target/debug/metrics
     timeout 60 target/debug/quorate-user invoice a=redis://127.0.0.1:7001 b=redis://127.0.0.1:7002 c=redis://127.0.0.1:7003')
 [[ $output == 'locked: term '*paid*released ]] || die "the project did not take and release its lock: $output"
 printf 'test-crates: a project outside the checkout has taken a lock with the packages\n'

@@ -143,5 +143,23 @@ pub fn gather_merged<'a>(
     Ok(families.into_values().collect())
 }
 
+/// A gauge of the crate `prometheus` has the method `value` if the program turns on that crate's default feature
+/// `protobuf`, and otherwise `get_value`. This trait supplies the missing one, so that both builds compile.
+#[allow(dead_code, reason = "only a build with the feature `protobuf` uses it")]
+trait GaugeValue {
+    fn value(&self) -> f64;
+    fn get_value(&self) -> f64;
+}
+
+impl GaugeValue for prometheus::proto::Gauge {
+    fn value(&self) -> f64 {
+        self.get_value()
+    }
+
+    fn get_value(&self) -> f64 {
+        self.value()
+    }
+}
+
 #[cfg(test)]
 mod tests;
