@@ -54,16 +54,16 @@ spec:
             or count by (cluster, namespace, daemonset) (
               label_replace(quorate:unready_standby{workload_type="daemonset"}, "daemonset", "$1", "workload", "(.+)")
             )
-        # The standbys, and each workload that lacks no Ready pods but them. The last part ignores a label `cluster` that did not come
-        # from kube-state-metrics, but from a rule, as with the stack's value `defaultRules.additionalRuleLabels`.
+        # The standbys, and each workload that lacks no Ready pods but them. In a store of one cluster, the last part ignores the label
+        # `cluster`, which the stack's value `defaultRules.additionalRuleLabels` adds to only one side of the comparison.
         - record: quorate:unready_by_design
           expr: |
             max by (cluster, namespace, pod) (quorate:unready_standby)
             or max by (cluster, namespace, deployment, statefulset, daemonset) (quorate:standby_pods)
               >= max by (cluster, namespace, deployment, statefulset, daemonset) (quorate:unavailable_pods)
-            or max by (cluster, namespace, deployment, statefulset, daemonset) (
-              quorate:standby_pods unless on (cluster) kube_pod_container_status_ready
-            ) >= ignoring (cluster) group_left () max by (namespace, deployment, statefulset, daemonset) (quorate:unavailable_pods)
+            or max by (cluster, namespace, deployment, statefulset, daemonset) (quorate:standby_pods)
+              >= ignoring (cluster) group_left () max by (namespace, deployment, statefulset, daemonset) (quorate:unavailable_pods)
+              and on () count(group by (cluster) (kube_pod_container_status_ready)) == 1
         # The inhibited alerts keep firing during a failover, so this one has to outlast it. They wait 15 minutes themselves, so a real
         # fault is reported no later than without Quorate.
         - alert: QuorateStandby

@@ -161,7 +161,9 @@ fn standby_does_not_inhibit_alert_of_broken_workload_if_only_recorded_series_hav
     for kind in 0..KINDS.len() {
         for changed in [&[("available", "0x20")], &[("updated", "1x20")]] {
             let broken = Workload { kind, changed, inhibited: [true, false], ..HEALTHY };
-            cases.push(store_case(&[Workload { clusters: ["", "", "east"], ..broken }]));
+            let east = Workload { clusters: ["", "", "east"], ..broken };
+            let west = Workload { kind, standby: "q", clusters: ["west"; 3], ..HEALTHY };
+            cases.extend([store_case(&[east]), store_case(&[east, west])]);
         }
     }
     assert_standby_cases(&cases, &standby_rules());
