@@ -36,8 +36,8 @@ struct Backend {
     former_record: Option<InjectionRecord>,
     /// Whether the workload had 0 replicas in the input.
     was_scaled_down: bool,
-    /// Whether only the leader's pod was Ready in the input.
-    had_leader_readiness: bool,
+    /// Which pods were Ready by the injection in the input; `None` if none is recognised.
+    former_readiness: Option<Readiness>,
     /// Whether the workload was read from a cluster.
     is_live: bool,
     /// The index of the workload's report. `None` if the workload was skipped.
@@ -56,8 +56,7 @@ impl RelatedObjects {
             former_record: record(before),
             is_live: before.is_live(),
             was_scaled_down: before.spec().replicas() == Some(0),
-            had_leader_readiness: earlier_settings::recover(before)
-                .is_some_and(|settings| settings.readiness == Readiness::Leader),
+            former_readiness: earlier_settings::recover(before).map(|settings| settings.readiness),
             workload: after,
             report,
             has_service: false,

@@ -14,7 +14,7 @@ use crate::fields::{self, FieldMut};
 use crate::pod_group::{self, PodGroup};
 use crate::record::RECORD_ANNOTATION;
 use crate::views::{Resource, ResourceMut, Service};
-use crate::{Report, live, neighbours};
+use crate::{Readiness, Report, live, neighbours};
 
 fn is_service(object: &Value) -> bool {
     object.api_version() == Some("v1") && object.kind() == Some("Service")
@@ -181,7 +181,7 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
             format!(
                 "remove publishNotReadyAddresses from {service}, run inject again, and add that field after the rollout"
             )
-        } else if backend.former_record.is_some() && !backend.had_leader_readiness {
+        } else if backend.former_record.is_some() && backend.former_readiness != Some(Readiness::Leader) {
             // These pods are candidates already, so all but one of them are Ready without running the work.
             format!(
                 "label the present leader, if you have not: `kubectl label pod LEADER{namespace} {key}={LEADER_LABEL_VALUE}`"
