@@ -30,7 +30,8 @@ pub(super) struct Campaign {
     backoff_ends: Moment,
     backoff: Backoff,
     deferral: Deferral,
-    /// Voters that stayed silent in the last attempt.
+    /// Voters that stayed silent in the last attempt. Empty if the others form no quorum, because avoiding
+    /// these voters would then only delay the next attempt.
     recently_silent: VoterSet,
     /// The voters have not been polled yet: the election is only expected to be free.
     expects_free: bool,
@@ -137,7 +138,9 @@ impl Campaign {
         reason: AttemptFailure,
     ) {
         let now = cx.now();
-        self.recently_silent = attempt.silent_voters(cx);
+        let silent = attempt.silent_voters(cx);
+        let has_other_quorum = cx.voters.is_lease_quorum(cx.voters.list().active_voters().without(silent));
+        self.recently_silent = if has_other_quorum { silent } else { VoterSet::EMPTY };
         let backoff = if attempt.skips_backoff() { Duration::ZERO } else { self.backoff.next_delay(cx) };
         cx.trace(|_| Decision::AttemptFailed { reason, backoff });
         let end = now.plus(backoff);

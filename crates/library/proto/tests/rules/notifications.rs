@@ -35,6 +35,30 @@ fn release_notification_lets_standby_skip_poll() {
 }
 
 #[test]
+fn standby_skips_poll_although_all_voters_were_silent_in_its_last_attempt() {
+    for voters in [1, 3] {
+        let mut sim = Simulator::with_standby(voters, Mutation::none());
+        sim.set_links(1, 0..voters, Link::Cut);
+        for voter in 0..voters {
+            let notification = forged_notification(&mut sim, voter);
+            sim.send_event(1, notification);
+        }
+        sim.advance(TTL / 2);
+        sim.set_links(1, 0..voters, Link::Up);
+        sim.advance(TTL);
+
+        let since = sim.now();
+        sim.resign(0, Cooldown::Indefinite);
+        sim.advance(10 * ONE_WAY_DELAY);
+        assert_eq!(sim.leaders(), [1], "{voters} voters");
+        let polls = sim.count_requests(since, |sender_index, _, op| {
+            sender_index == 1 && matches!(op, Operation::Observe { .. })
+        });
+        assert_eq!(polls, 0, "{voters} voters");
+    }
+}
+
+#[test]
 fn forged_release_notifications_do_not_unseat_leader() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     let term = sim.terms(0)[0];
