@@ -2,6 +2,8 @@
 //! texts that voters store, such as operators' requests (protocol.md §8). Another such message says that a
 //! leader has crashed.
 
+use std::time::Duration;
+
 use quorate_proto::Ballot;
 
 use super::scope::Scope;
@@ -12,9 +14,19 @@ const BROADCAST_MESSAGE: &str = "notes";
 /// The start of a change notification that concerns only one election or set. The name of that election or
 /// set follows.
 const TOPIC_MESSAGE_PREFIX: &str = "notes ";
-/// The start of the message that a leader has crashed. Its ballot follows. Quorate 0.6.0 and earlier only
-/// poll after this message.
+/// The start of the message that a leader has crashed. Its ballot follows, and the milliseconds since its last
+/// renewal. Quorate 0.6.0 and earlier only poll after this message.
 const CRASH_MESSAGE_PREFIX: &str = "crashed ";
+
+/// What the next process of a killed container knows about the leader that died in it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CrashedLeader {
+    /// The leader's ballot.
+    pub ballot: Ballot,
+    /// How long ago the leader last renewed. A standby cannot tell: its polls may show that renewal only at
+    /// the end of a short outage.
+    pub renewed_ago: Duration,
+}
 
 /// Which candidates are notified that notes (auxiliary texts at the voters) have changed. Each recipient
 /// costs the voter CPU time, whether or not the change concerns it.
@@ -46,18 +58,20 @@ impl Scope {
         ChangeNotification { channel: self.key(election, "hint"), message }
     }
 
-    /// Builds the message that tells this election's candidates that the leader with `ballot` has crashed, so
-    /// that they do not report the release of that ballot as a handover.
+    /// Builds the message that tells this election's candidates that a leader has crashed, so that they do
+    /// not report the release of its ballot as a handover.
     #[must_use]
-    pub fn crash_notification(&self, ballot: Ballot) -> ChangeNotification {
+    pub fn crash_notification(&self, crashed: CrashedLeader) -> ChangeNotification {
         let channel = self.notification_channel().to_owned();
-        ChangeNotification { channel, message: format!("{CRASH_MESSAGE_PREFIX}{ballot}") }
+        let message = format!("{CRASH_MESSAGE_PREFIX}{} {}", crashed.ballot, crashed.renewed_ago.as_millis());
+        ChangeNotification { channel, message }
     }
 }
 
 /// Parses the message of [`Scope::crash_notification`].
-pub(super) fn parse_crash(message: &str) -> Option<Ballot> {
-    message.strip_prefix(CRASH_MESSAGE_PREFIX)?.parse().ok()
+pub(super) fn parse_crash(message: &str) -> Option<CrashedLeader> {
+    let (ballot, ms) = message.strip_prefix(CRASH_MESSAGE_PREFIX)?.split_once(' ')?;
+    Some(CrashedLeader { ballot: ballot.parse().ok()?, renewed_ago: Duration::from_millis(ms.parse().ok()?) })
 }
 
 /// Parses a change notification that names an election or set (its topic). Returns the channel of the key
@@ -71,6 +85,16 @@ pub(super) fn parse<'a>(channel: &str, message: &'a str) -> Option<(String, &'a 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn crash_notification_parses_to_what_was_announced() {
+        let crashed = CrashedLeader { ballot: Ballot(7), renewed_ago: Duration::from_millis(1500) };
+        let message = Scope::new("shop", "orders", ["a"], "a").crash_notification(crashed).message;
+        assert_eq!(parse_crash(&message), Some(crashed));
+        for damaged in ["", "-1", "1.5", "1500 1", "99999999999999999999"] {
+            assert_eq!(parse_crash(&message.replace("1500", damaged)), None, "{damaged}");
+        }
+    }
 
     #[test]
     fn change_notification_parses_to_prefix_channel_and_topic() {

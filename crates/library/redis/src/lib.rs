@@ -51,7 +51,7 @@ use self::shared_connection::ConnectedVoter;
 pub use self::admin::{
     Admin, Fingerprint, ReleaseSubscribers, Removal, ScannedElections, Survey, SurveyedKey, SurveyedRecord,
 };
-pub use self::change_notification::{Audience, ChangeNotification};
+pub use self::change_notification::{Audience, ChangeNotification, CrashedLeader};
 pub use self::error::{VoterError, VoterErrorKind};
 pub use self::group::{GroupSurvey, MemberInfo};
 pub use self::inspection::{Backend, Inspection};

@@ -7,11 +7,11 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex};
 
-use quorate_proto::{Ballot, ReleasedRecord};
+use quorate_proto::ReleasedRecord;
 use tokio::runtime;
 use tokio::sync::{mpsc, watch};
 
-use super::{Scope, VoterError, change_notification, lock};
+use super::{CrashedLeader, Scope, VoterError, change_notification, lock};
 
 /// A message that a voter has published, usually about a release. The message only wakes a candidate, which
 /// may then skip a poll. Notifications are sent boxed, because each election's channel reserves room for
@@ -24,8 +24,8 @@ pub struct Notification {
     pub voter: Arc<str>,
     /// What was released; `None` if the message does not say.
     pub released: Option<ReleasedRecord>,
-    /// The ballot of a leader that has crashed, if the message says so.
-    pub crashed: Option<Ballot>,
+    /// The leader that has crashed, if the message says so.
+    pub crashed: Option<CrashedLeader>,
     /// The election or set whose stored notes have changed, if the message is a
     /// [`ChangeNotification`](crate::ChangeNotification) that names one.
     pub topic: Option<Box<str>>,

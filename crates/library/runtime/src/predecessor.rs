@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{Ballot, Instance, Moment, Observation, RecordLocation, Term, VoterIndex, VoterSet};
-use quorate_redis::VoterLists;
+use quorate_redis::{CrashedLeader, VoterLists};
 
 use super::metrics_sink::ElectionReason;
 
@@ -137,8 +137,9 @@ pub(super) struct Predecessor {
     /// The last leader seen. Boxed to save memory in leaders, where the field is `None`.
     seen: Option<Box<PreviousLeader>>,
     notified: Option<Moment>,
-    /// The latest leader that is known to have crashed. Its lease counts as expired even if it is released.
-    crashed: Option<Ballot>,
+    /// The latest leader that is known to have crashed, and when it last renewed. Its lease counts as expired
+    /// even if it is released.
+    crashed: Option<(Ballot, Moment)>,
     /// The latest ballots of this candidate.
     own: VecDeque<Ballot>,
 }
@@ -154,8 +155,11 @@ impl Predecessor {
         self.notified.get_or_insert(now);
     }
 
-    pub(super) fn record_crash(&mut self, ballot: Ballot) {
-        self.crashed = Some(ballot);
+    /// Records a crash. Each voter passes the announcement on, and the first to arrive is the least delayed.
+    pub(super) fn record_crash(&mut self, crashed: CrashedLeader, now: Moment) {
+        if self.crashed.is_none_or(|(known, _)| known != crashed.ballot) {
+            self.crashed = Some((crashed.ballot, now.minus(crashed.renewed_ago)));
+        }
     }
 
     pub(super) fn record_attempt(&mut self, own: Ballot) {
@@ -352,12 +356,15 @@ impl Predecessor {
             return (ElectionReason::Vacant, None);
         };
         let since = |ended: Moment| Some(now.leader_elapsed(ended));
+        if let Some((_, last_renewal)) = self.crashed.filter(|&(crashed, _)| crashed == ballot) {
+            return (ElectionReason::Expired, since(last_renewal));
+        }
+
         // A refused grant also leaves a record without a holder, so any sign of a release overrides
         // `is_record_cleaned_up`.
         let has_released = notified.is_some() || matches!(end, LeadershipEnd::Open { released: Some(_), .. });
         let is_soon = now.leader_elapsed(last_seen_alive) < ttl / HANDOVER_TTL_DIVISOR
             && (has_released || !is_record_cleaned_up);
-        let end = if self.crashed == Some(ballot) { LeadershipEnd::lapsed() } else { end };
         match end {
             LeadershipEnd::Released(at) => (ElectionReason::Released, since(at)),
             LeadershipEnd::Open { released, .. } if is_soon => {
@@ -479,6 +486,16 @@ mod tests {
             observe_other_leader(&mut predecessor, 0, 11, false, renewed);
             assert_eq!(predecessor.take_outcome(at(22)), (ElectionReason::Expired, gap));
         }
+    }
+
+    #[test]
+    fn delayed_copy_of_crash_announcement_does_not_shorten_outage() {
+        let mut predecessor = predecessor();
+        observe_other_leader(&mut predecessor, 0, 11, false, true);
+        let crashed = CrashedLeader { ballot: OTHER, renewed_ago: Duration::from_secs(2) };
+        predecessor.record_crash(crashed, at(12));
+        predecessor.record_crash(crashed, at(13));
+        assert_eq!(predecessor.take_outcome(at(13)), (ElectionReason::Expired, Some(Duration::from_secs(3))));
     }
 
     #[test]

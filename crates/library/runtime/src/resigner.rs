@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use quorate_proto::{Ballot, Cooldown, Term};
+use quorate_proto::{Cooldown, Term};
+use quorate_redis::CrashedLeader;
 
 use super::inbox::Inbox;
 
@@ -17,8 +18,8 @@ pub(crate) enum Resignation {
     Cancelled,
     /// The soft deadline of the given term has passed, and the work is being stopped irreversibly.
     RanOut(Term),
-    /// The lease of this ballot is to be released, because its process and work are dead.
-    DeadPredecessor(Ballot),
+    /// The lease of this leader is to be released, because its process and work are dead.
+    DeadPredecessor(CrashedLeader),
 }
 
 /// Requests a handover: the work stops first, then the lease is released.
@@ -55,7 +56,7 @@ impl Resigner {
 
     /// Releases the lease of an earlier process. That process and all its work must be dead, and must have
     /// promised nothing.
-    pub fn release_dead_predecessor(&self, ballot: Ballot) {
-        self.inbox.add_resignation(Resignation::DeadPredecessor(ballot));
+    pub fn release_dead_predecessor(&self, crashed: CrashedLeader) {
+        self.inbox.add_resignation(Resignation::DeadPredecessor(crashed));
     }
 }

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_redis::{Scope, Selection};
+use quorate_redis::{CrashedLeader, Scope, Selection};
 use quorate_runtime::{NotedBallot, Resigner, SteeringHandle, Tenure, rfc3339};
 use tokio::time::{sleep, timeout};
 
@@ -33,14 +33,18 @@ pub(crate) struct CrashRelease {
 /// How long the noted lease may still be valid. `None` if it has expired, so that a release would gain
 /// nothing.
 pub(crate) fn lease_left(dead: &NotedBallot, ttl: Duration) -> Option<Duration> {
-    ttl.checked_sub(Duration::from_micros(clock::now().wall_us.saturating_sub(dead.renewed_us)))
+    ttl.checked_sub(renewed_ago(dead))
+}
+
+fn renewed_ago(dead: &NotedBallot) -> Duration {
+    Duration::from_micros(clock::now().wall_us.saturating_sub(dead.renewed_us))
 }
 
 impl CrashRelease {
     /// Waits until the predecessor's work is dead, records the crash, and releases the lease.
     pub(crate) async fn run(self) {
         let election = &self.handle.candidate_info().election;
-        let NotedBallot { ballot, term, fence_margin, .. } = self.dead;
+        let NotedBallot { term, fence_margin, .. } = self.dead;
         let mut last_error = None;
         let recording = async {
             // Linux frees a dead process's locks before it kills the rest of the container.
@@ -53,7 +57,7 @@ impl CrashRelease {
 
         if timeout(self.lease_left, recording).await.is_ok() {
             tracing::warn!(%election, term, "the previous container was killed while it led: releasing its lease");
-            self.resigner.release_dead_predecessor(ballot);
+            self.resigner.release_dead_predecessor(self.crashed_leader());
         } else {
             tracing::warn!(%election, term, error = last_error,
                 "the previous container was killed while it led, but the voters did not store that in time: \
@@ -61,10 +65,14 @@ impl CrashRelease {
         }
     }
 
+    fn crashed_leader(&self) -> CrashedLeader {
+        CrashedLeader { ballot: self.dead.ballot, renewed_ago: renewed_ago(&self.dead) }
+    }
+
     /// Ends the predecessor's entry in the history, and announces the crash. Fails with the responses of fewer
     /// than a quorum.
     async fn record(&self) -> Result<(), Responses> {
-        let Self { dead, note_store, handle, .. } = self;
+        let Self { note_store, handle, .. } = self;
         let names = [handle.candidate_info().election.clone()].into();
         let selection = Selection::Elections { names, latest: quorate_redis::MAX_NOTES };
         let key = |scope: &Scope| Bucket::SingleElections.key(scope, &selection);
@@ -76,8 +84,9 @@ impl CrashRelease {
         let ending = self.ending(parse_tenures(read.notes()).pop());
 
         let notes = Vec::from_iter(ending.as_ref().map(Tenure::note));
-        let announcing =
-            |scope: &Scope| key(scope).with_notification(Some(scope.crash_notification(dead.ballot)));
+        let announcing = |scope: &Scope| {
+            key(scope).with_notification(Some(scope.crash_notification(self.crashed_leader())))
+        };
         require_quorum(note_store.exchange_within(announcing, &notes, GRACE).await).map(drop)
     }
 

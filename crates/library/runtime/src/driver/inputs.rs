@@ -197,8 +197,8 @@ impl<W: Work> Driver<W> {
         if self.shutdown.is_some() && !self.leadership.is_leading() {
             return;
         }
-        if let Some(ballot) = notification.crashed {
-            return self.predecessor.record_crash(ballot);
+        if let Some(crashed) = notification.crashed {
+            return self.predecessor.record_crash(crashed, now.at);
         }
         let voters = &self.reporter.handle.candidate_info().voters;
         let Some(voter) = voters.index_of(&notification.voter) else { return };
@@ -279,9 +279,9 @@ impl<W: Work> Driver<W> {
                 self.resign(NO_COOLDOWN);
             }
             Resignation::RanOut(_) => {}
-            Resignation::DeadPredecessor(ballot) => {
-                self.predecessor.record_crash(ballot);
-                self.handle_event(Event::PredecessorDied { ballot });
+            Resignation::DeadPredecessor(crashed) => {
+                self.predecessor.record_crash(crashed, clock::now().at);
+                self.handle_event(Event::PredecessorDied { ballot: crashed.ballot });
             }
         }
     }

@@ -195,33 +195,45 @@ fn lease_is_released_once_restarted_container_reaches_voters() {
     });
 }
 
-#[test]
-fn metrics_of_standby_show_crash_and_whole_outage() {
-    let history = run_checked(async |world| {
-        start_containers(world, &[0, 0]).await;
-        kill_and_restart(world, 0).await;
-        sleep(2 * TTL).await;
-    });
-    let count = |name, label| metric(&history, 1, name, label).to_string();
-    assert_eq!(count("transitions_total", "reason=\"elected_expired\""), "1");
-    assert_eq!(count("transitions_total", "reason=\"elected_released\""), "0");
-    assert_eq!(count("failover_seconds_count", "kind=\"released\""), "0");
-    // The leader was last seen alive up to a renewal interval before its death, or at the next poll.
-    let outage = (RESTART_TIME + FENCE_MARGIN).as_secs_f64();
-    let seconds = metric(&history, 1, "failover_seconds_sum", "kind=\"expired\"");
-    assert!((outage - 0.5..outage + 2.0).contains(&seconds), "{seconds}");
+/// Kills the leader at several points between two renewals, and checks the metrics of its successor.
+fn assert_metrics_show_whole_outage(successor: usize, prepare: impl AsyncFn(&Arc<World>) + Copy) {
+    const RENEW_INTERVAL: Duration = Duration::from_secs(2);
+    // One of these kills comes after a renewal, and before the poll that shows it.
+    for delay in (0..10).map(|step| RENEW_INTERVAL * step / 10) {
+        let history = run_checked(async |world| {
+            prepare(world).await;
+            sleep(delay).await;
+            kill_and_restart(world, 0).await;
+            sleep(2 * TTL).await;
+        });
+        let value = |name, label| metric(&history, successor, name, label);
+        let count = |name, label| value(name, label).to_string();
+        assert_eq!(count("transitions_total", "reason=\"elected_expired\""), "1");
+        assert_eq!(count("transitions_total", "reason=\"elected_released\""), "0");
+        assert_eq!(count("failover_seconds_count", "kind=\"released\""), "0");
+
+        let outage = RESTART_TIME + FENCE_MARGIN;
+        let reported = Duration::from_secs_f64(value("failover_seconds_sum", "kind=\"expired\""));
+        assert!((outage..outage + RENEW_INTERVAL + SLACK).contains(&reported), "{delay:?}: {reported:?}");
+    }
 }
 
 #[test]
-fn metrics_of_lone_replica_show_no_handover() {
-    let history = run_checked(async |world| {
-        start_containers(world, &[0]).await;
-        kill_and_restart(world, 0).await;
-        sleep(2 * TTL).await;
+fn metrics_of_standby_show_crash_and_whole_outage() {
+    assert_metrics_show_whole_outage(1, async |world| start_containers(world, &[0, 0]).await);
+}
+
+#[test]
+fn metrics_show_whole_outage_if_last_renewal_reaches_one_voter_after_crash() {
+    assert_metrics_show_whole_outage(1, async |world| {
+        start_containers(world, &[0, 0]).await;
+        break_links(world, links(0, Some(2)), LinkFault::Slow(400 * MS), NEVER);
     });
-    let count = |name, label| metric(&history, 0, name, label).to_string();
-    assert_eq!(count("transitions_total", "reason=\"elected_expired\""), "1");
-    assert_eq!(count("failover_seconds_count", "kind=\"released\""), "0");
+}
+
+#[test]
+fn metrics_of_lone_replica_show_crash_and_whole_outage() {
+    assert_metrics_show_whole_outage(0, async |world| start_containers(world, &[0]).await);
 }
 
 #[test]
