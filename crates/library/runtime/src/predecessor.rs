@@ -155,11 +155,14 @@ impl Predecessor {
         self.notified.get_or_insert(now);
     }
 
-    /// Records a crash. Each voter passes the announcement on, and the first to arrive is the least delayed.
+    /// Records a crash. Of several announcements, the least delayed one gives the earliest time.
     pub(super) fn record_crash(&mut self, crashed: CrashedLeader, now: Moment) {
-        if self.crashed.is_none_or(|(known, _)| known != crashed.ballot) {
-            self.crashed = Some((crashed.ballot, now.minus(crashed.renewed_ago)));
-        }
+        let announced = now.minus(crashed.renewed_ago);
+        let last_renewal = match self.crashed {
+            Some((ballot, known)) if ballot == crashed.ballot => known.earliest(announced),
+            Some(_) | None => announced,
+        };
+        self.crashed = Some((crashed.ballot, last_renewal));
     }
 
     pub(super) fn record_attempt(&mut self, own: Ballot) {
@@ -489,12 +492,14 @@ mod tests {
     }
 
     #[test]
-    fn delayed_copy_of_crash_announcement_does_not_shorten_outage() {
+    fn delayed_announcements_of_crash_do_not_shorten_outage() {
         let mut predecessor = predecessor();
         observe_other_leader(&mut predecessor, 0, 11, false, true);
-        let crashed = CrashedLeader { ballot: OTHER, renewed_ago: Duration::from_secs(2) };
-        predecessor.record_crash(crashed, at(12));
-        predecessor.record_crash(crashed, at(13));
+        // Only the second has arrived without a delay.
+        for (renewed_ago, arrival) in [(1, 12), (2, 12), (2, 13)] {
+            let crashed = CrashedLeader { ballot: OTHER, renewed_ago: Duration::from_secs(renewed_ago) };
+            predecessor.record_crash(crashed, at(arrival));
+        }
         assert_eq!(predecessor.take_outcome(at(13)), (ElectionReason::Expired, Some(Duration::from_secs(3))));
     }
 

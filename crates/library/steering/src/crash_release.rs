@@ -40,6 +40,13 @@ fn renewed_ago(dead: &NotedBallot) -> Duration {
     Duration::from_micros(clock::now().wall_us.saturating_sub(dead.renewed_us))
 }
 
+/// The dead leader, as it is announced after the wait of one fence margin.
+fn crashed_leader(dead: &NotedBallot, ttl: Duration) -> CrashedLeader {
+    // The true age is within these bounds, even if the wall clock has stepped.
+    let renewed_ago = renewed_ago(dead).max(dead.fence_margin).min(ttl);
+    CrashedLeader { ballot: dead.ballot, renewed_ago }
+}
+
 impl CrashRelease {
     /// Waits until the predecessor's work is dead, records the crash, and releases the lease.
     pub(crate) async fn run(self) {
@@ -57,7 +64,8 @@ impl CrashRelease {
 
         if timeout(self.lease_left, recording).await.is_ok() {
             tracing::warn!(%election, term, "the previous container was killed while it led: releasing its lease");
-            self.resigner.release_dead_predecessor(self.crashed_leader());
+            let crashed = crashed_leader(&self.dead, self.handle.candidate_info().ttl);
+            self.resigner.release_dead_predecessor(crashed);
         } else {
             tracing::warn!(%election, term, error = last_error,
                 "the previous container was killed while it led, but the voters did not store that in time: \
@@ -65,14 +73,10 @@ impl CrashRelease {
         }
     }
 
-    fn crashed_leader(&self) -> CrashedLeader {
-        CrashedLeader { ballot: self.dead.ballot, renewed_ago: renewed_ago(&self.dead) }
-    }
-
     /// Ends the predecessor's entry in the history, and announces the crash. Fails with the responses of fewer
     /// than a quorum.
     async fn record(&self) -> Result<(), Responses> {
-        let Self { note_store, handle, .. } = self;
+        let Self { dead, note_store, handle, .. } = self;
         let names = [handle.candidate_info().election.clone()].into();
         let selection = Selection::Elections { names, latest: quorate_redis::MAX_NOTES };
         let key = |scope: &Scope| Bucket::SingleElections.key(scope, &selection);
@@ -84,9 +88,9 @@ impl CrashRelease {
         let ending = self.ending(parse_tenures(read.notes()).pop());
 
         let notes = Vec::from_iter(ending.as_ref().map(Tenure::note));
-        let announcing = |scope: &Scope| {
-            key(scope).with_notification(Some(scope.crash_notification(self.crashed_leader())))
-        };
+        let crashed = crashed_leader(dead, handle.candidate_info().ttl);
+        let announcing =
+            |scope: &Scope| key(scope).with_notification(Some(scope.crash_notification(crashed)));
         require_quorum(note_store.exchange_within(announcing, &notes, GRACE).await).map(drop)
     }
 
@@ -112,5 +116,23 @@ impl CrashRelease {
         };
         tenure.end_as_killed_container(rfc3339(renewed_us.max(elected_us)));
         Some(tenure)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_proto::Ballot;
+
+    use super::*;
+
+    #[test]
+    fn announced_age_stays_between_fence_margin_and_ttl_if_wall_clock_steps() {
+        const HOUR_US: u64 = 3_600_000_000;
+        let (fence_margin, ttl) = (Duration::from_millis(500), Duration::from_secs(10));
+        let now_us = clock::now().wall_us;
+        for (renewed_us, expected) in [(now_us + HOUR_US, fence_margin), (now_us - HOUR_US, ttl)] {
+            let dead = NotedBallot { ballot: Ballot(1), term: 1, elected_us: 0, renewed_us, fence_margin };
+            assert_eq!(crashed_leader(&dead, ttl).renewed_ago, expected);
+        }
     }
 }
