@@ -11,7 +11,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: quorate
 spec:
   podSelector:
@@ -46,7 +46,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: quorate
 spec:
   maxUnavailable: 1
@@ -67,7 +67,7 @@ metadata:
     app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
     app.kubernetes.io/part-of: quorate
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 automountServiceAccountToken: false
 ---
 # Source: quorate/templates/configmap.yaml
@@ -78,7 +78,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: quorate
 data:
   quorate.yaml: |
@@ -112,7 +112,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: quorate
 data:
   # The flags that this release needs.
@@ -148,7 +148,7 @@ metadata:
     app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
     app.kubernetes.io/part-of: quorate
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
     app.kubernetes.io/component: candidate
 spec:
   type: ClusterIP
@@ -169,7 +169,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: quorate
     app.kubernetes.io/component: candidate
 spec:
@@ -208,7 +208,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: quorate
-          image: quorate:0.7.0
+          image: quorate:0.8.0
           imagePullPolicy: IfNotPresent
           args:
             - run
