@@ -31,14 +31,8 @@ PREFIX ?= /usr/local
 DESTDIR ?=
 # Part of a test's name; empty runs all.
 TESTS ?=
-# Not empty: a target also runs what only the full run has, such as older releases, other Pythons and all tests on a cluster.
+# Not empty: a target also runs what only the full run has, such as other Pythons and all tests on a cluster.
 FULL ?=
-RELEASES = $(shell scripts/released.sh --list)
-LAST_RELEASE = $(firstword $(RELEASES))
-OLDER_RELEASES = $(filter-out $(LAST_RELEASE),$(RELEASES))
-# A test that runs one has its version in its name, such as v0_3_0.
-OLDER_IN_NAMES = $(addprefix v,$(subst -,_,$(subst .,_,$(OLDER_RELEASES))))
-SKIP_OLDER = $(if $(FULL),,$(foreach name,$(OLDER_IN_NAMES),$(if $(findstring $(name),$(TESTS)),,--skip $(name))))
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
 PROFILE ?= release
 # Scripts for earlier versions may name this profile.
@@ -191,10 +185,10 @@ MORE_TOOLS = systemd rust namespaces nextest servers scripting neighbours resour
 BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
 
 .PHONY: test-upgrades
-test-upgrades: ## this version next to the last release (FULL=yes: all releases)
+test-upgrades: ## this version next to the last release
 	@scripts/tools.sh rust nextest servers helm
 	@$(BUILD_RELEASED)
-	$(NEXTEST) $(TIER) --run-ignored only --test agent -- $(SKIP_OLDER) $(or $(TESTS),upgrade::)
+	$(NEXTEST) $(TIER) --run-ignored only --test agent -- $(or $(TESTS),upgrade::)
 
 .PHONY: test-more
 test-more: ## the Rust tests that take long, or need other servers, a browser or other languages
@@ -220,7 +214,7 @@ test-busy: ## the Rust tests of `test`, `test-slow`, `test-upgrades` and `test-m
 	$(CARGO_TEST) --no-run
 	$(CARGO_TEST) $(SIM_TESTS) --no-run
 	@$(BUILD_RELEASED)
-	$(BUSY) $(NEXTEST) --profile full --run-ignored all --tests -- $(SKIP_OLDER) $(TESTS)
+	$(BUSY) $(NEXTEST) --profile full --run-ignored all --tests -- $(TESTS)
 
 # The tests name three servers: these take their places.
 SERVER_TESTS = $(NEXTEST) --profile full --run-ignored all --test voter --
@@ -279,7 +273,7 @@ test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, rea
 	@scripts/tools.sh rust redis apiserver
 	@$(MAKE) --no-print-directory released
 	$(BUILD)
-	$(BOUNDED) scripts/go.sh test '$(TESTS)' '$(if $(FULL),,v0_1_0$(subst $() ,,$(addprefix |./,$(OLDER_IN_NAMES))))'
+	$(BOUNDED) scripts/go.sh test '$(TESTS)'
 
 .PHONY: test-gates
 test-gates: ## the injector, a controller of kube-rs, and what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
@@ -374,13 +368,13 @@ cluster-up: PROFILE = dev
 cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-cluster` (CLUSTER=name)
 	@scripts/tools.sh root rust static notices servers cluster registry $(MONITORING)
 	@$(MAKE) --no-print-directory static PROFILE='$(PROFILE)'
-	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(FULL),$(filter-out 0.1.0-pre1 0.1.0,$(OLDER_RELEASES)))
+	scripts/cluster/images.sh
 	@$(CLUSTER_SH) up
 
 .PHONY: test-cluster
 .PHONY: test-testbed
 test-cluster test-testbed: TEST_LIMIT = 75m
-test-cluster: SELECTED = $(SKIP_OLDER) $(or $(TESTS),$(addprefix --skip ,$(TESTBED_TESTS)))
+test-cluster: SELECTED = $(or $(TESTS),$(addprefix --skip ,$(TESTBED_TESTS)))
 test-testbed: TIER = --profile full
 test-testbed: SELECTED = $(or $(TESTS),$(TESTBED_TESTS))
 test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file; FULL=yes: all tests)
@@ -567,10 +561,8 @@ tools: ## install what `.ci/run --all` needs, and only what is missing
 
 # Exit code 3 means that the repository's history is missing.
 .PHONY: released
-released: ## compile the last release for the tests of upgrades (FULL=yes: all releases)
-	@for version in $(LAST_RELEASE) $(if $(FULL),$(OLDER_RELEASES)); do \
-	    scripts/released.sh $$version >/dev/null || [ $$? -eq 3 ] || exit; \
-	done
+released: ## compile the last release for the tests of upgrades
+	@scripts/released.sh >/dev/null || [ $$? -eq 3 ]
 
 .PHONY: clean-cache
 clean-cache: ## remove what is kept for all checkouts: compiled dependencies, servers, a Kubernetes

@@ -2,7 +2,7 @@
 # Builds, checks and measures the modules of go/.
 #
 # usage: scripts/go.sh compile              what `test` would have to compile first: minutes, the first time
-#        scripts/go.sh test [NAME [SKIP]]   formatting, go vet, a build without `replace`, and the tests; needs target/debug/quorate
+#        scripts/go.sh test [NAME]          formatting, go vet, a build without `replace`, and the tests; needs target/debug/quorate
 #        scripts/go.sh bench                controllers with Quorate and with a Lease, as JSON lines; needs target/release/quorate
 #        scripts/go.sh advisories           known vulnerabilities in the packages that the modules import; needs a network
 set -euo pipefail
@@ -32,7 +32,7 @@ vet() {
     done
 }
 
-check() { # patterns of the tests to run, and of those to skip
+check() { # pattern of the tests to run
     local module unformatted process running=() status=0
     unformatted=$(gofmt -l go)
     [ -z "$unformatted" ] || die "run gofmt -w on $unformatted"
@@ -43,7 +43,7 @@ check() { # patterns of the tests to run, and of those to skip
         running+=($!)
     fi
     for module in "${MODULES[@]}"; do
-        go -C "$module" test -count=1 -vet=off -parallel "$PARALLEL" -run "$1" -skip "$2" ./... &
+        go -C "$module" test -count=1 -vet=off -parallel "$PARALLEL" -run "$1" ./... &
         running+=($!)
     done
     for process in "${running[@]}"; do
@@ -67,7 +67,7 @@ case ${1:-} in
         ;;
     test)
         with_races
-        check "${2:-}" "${3:-}"
+        check "${2:-}"
         ;;
     bench) bench ;;
     advisories)

@@ -1,34 +1,30 @@
 #!/usr/bin/env bash
-# Prints the path of a released program for tests of upgrades, and builds it first if necessary. It has no Kubernetes support.
+# Prints the path of the last release's program for tests of upgrades, and builds it first if necessary. It has no Kubernetes support.
 #
-# usage: scripts/released.sh [--commit] VERSION    a version from the table in docs/operate/upgrading.md, or a commit
-#        scripts/released.sh --list                the versions in that table, the last release first
-#   --commit   only print its commit
+# usage: scripts/released.sh [--version | --commit]
+#   --version   only print its version
+#   --commit    only print its commit
 # Exits with 3 if the commit is missing: in an unpacked archive, or in a clone without history or network.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-commit_of() { git rev-parse --verify --quiet "$1^{commit}" 2>/dev/null; }
+VERSION=0.7.0
+REVISION=2d411229
 
-# A line for each release, with its version and its commit.
-releases() { sed -nE 's/^\| \[([0-9][^]]*)\][^|]*\|[^|]*\| ([0-9a-f]+) \|.*/\1 \2/p' docs/operate/upgrading.md; }
+find_commit() { git rev-parse --verify --quiet "$REVISION^{commit}" 2>/dev/null; }
 
-if [ "$1" = --list ]; then
-    releases | cut -d ' ' -f 1
+if [ "${1:-}" = --version ]; then
+    printf '%s\n' "$VERSION"
     exit
 fi
-
-version=${!#}
-revision=$(releases | awk -v version="$version" '$1 == version { print $2 }')
-revision=${revision:-$version}
-commit=$(commit_of "$revision") || {
+commit=$(find_commit) || {
     git fetch --quiet --unshallow 2>/dev/null
-    commit=$(commit_of "$revision")
+    commit=$(find_commit)
 } || {
-    printf 'released: %s is not in this checkout: clone the repository with its history\n' "$version" >&2
+    printf 'released: %s is not in this checkout: clone the repository with its history\n' "$VERSION" >&2
     exit 3
 }
-if [ "$1" = --commit ]; then
+if [ "${1:-}" = --commit ]; then
     printf '%s\n' "$commit"
     exit
 fi
@@ -38,10 +34,10 @@ mkdir -p "$cache"
 exec 9>"$cache/lock"
 flock 9
 if ! sha256sum --check --status "$cache/checksum" 2>/dev/null; then
-    printf 'released: building %s, once\n' "$version" >&2
+    printf 'released: building %s, once\n' "$VERSION" >&2
     source=$(mktemp -d)
     trap 'rm -rf "$source"' EXIT
-    # All releases share one folder for their dependencies. Cargo knows sources by their age, so they get the present time.
+    # Cargo knows sources by their age, so they get the present time.
     built=$PWD/target/releases
     mkdir -p "$built"
     exec 8>"$built/lock"

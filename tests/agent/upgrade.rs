@@ -1,13 +1,14 @@
-//! From the released programs to this one, on real servers: clients see one leader at a time and growing
+//! From the last release to this one, on real servers: clients see one leader at a time and growing
 //! terms.
 
+mod all_keys;
 mod changed_voters;
 mod commands;
+mod dump;
 mod fixtures;
 mod harness;
 mod killed_container;
 mod lone_voter;
-mod names_and_keys;
 mod notes;
 mod pinned;
 mod sentinels;
@@ -15,6 +16,3 @@ mod side_by_side;
 mod steering;
 mod stored;
 mod trials;
-mod trust;
-mod unused;
-mod work;

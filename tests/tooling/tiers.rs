@@ -20,7 +20,6 @@ mod campaigns {
 }
 mod upgrade {
     #[test] #[ignore = "needs a release"] fn last() { super::note() }
-    #[test] #[ignore = "needs a release"] fn from_v0_1_0() { super::note() }
 }
 "#;
 
@@ -55,7 +54,6 @@ fn make_targets_select_expected_test_tiers() {
         ("test", "campaigns::first first"),
         ("test-slow", "slow"),
         ("test-upgrades", "upgrade::last"),
-        ("test-upgrades FULL=yes", "upgrade::from_v0_1_0 upgrade::last"),
         ("test-more SIM_TESTS=", "campaigns::long"),
     ] {
         run(&checkout, &format!("make {target}")).unwrap();

@@ -1,25 +1,23 @@
-//! The servers' processor time for an election, next to that of the released program: to win it, and to keep it.
+//! The servers' processor time for an election: to win it, and to keep it.
 
-use std::process::{Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
 use quorate::{Election, Voters};
 use quorate_redis::DEFAULT_KEY_PREFIX;
 use tokio::runtime::Builder;
 
-use crate::agent::{Agent, NAMES, Spec, program, wait};
-use crate::figure::{Line, quantile, samples};
+use crate::agent::{Agent, NAMES, Spec, wait};
+use crate::figure::{quantile, samples};
 use crate::{let_a_day_pass, report_figure_in};
 
-const RELEASED: &str = "0.1.0-pre2";
 /// The default: a fifth of 10 s. In that time a leader renews once and polls four times.
 const RENEW_INTERVAL: Duration = Duration::from_secs(2);
 /// Over how many renewals, and over how many with `BENCH_QUICK=1`.
 const RENEWALS: (usize, usize) = (4, 2);
-/// The three programs take turns, because the same script takes half as long on a processor that is busy otherwise. The median
+/// The two programs take turns, because the same script takes half as long on a processor that is busy otherwise. The median
 /// of so many turns counts.
 const TURNS: (usize, usize) = (3, 1);
 /// Elections in one process.
@@ -37,18 +35,12 @@ struct Cost {
 type Release = Box<dyn FnOnce() -> Result<()>>;
 
 pub fn measure(urls: &[String]) -> Result<()> {
-    let built = Command::new("scripts/released.sh").arg(RELEASED).stderr(Stdio::inherit()).output()?;
-    if !built.status.success() {
-        bail!("scripts/released.sh: {}", built.status);
-    }
-    let released = String::from_utf8(built.stdout)?;
-    let mut costs = [const { Vec::new() }; 3];
+    let mut costs = [const { Vec::new() }; 2];
     for _ in 0..samples(TURNS.0, TURNS.1) {
-        costs[0].push(cost(urls, 1, || lead_one(urls, "bench-released", released.trim()))?);
-        costs[1].push(cost(urls, 1, || lead_one(urls, "bench-present", &program()))?);
-        costs[2].push(cost(urls, MANY, || lead_many(urls))?);
+        costs[0].push(cost(urls, 1, || lead_one(urls))?);
+        costs[1].push(cost(urls, MANY, || lead_many(urls))?);
     }
-    let [before, one, many] = costs.map(|costs| Cost {
+    let [one, many] = costs.map(|costs| Cost {
         won: quantile(&costs.iter().map(|cost| cost.won).collect::<Vec<_>>(), 0.5),
         kept: quantile(&costs.iter().map(|cost| cost.kept).collect::<Vec<_>>(), 0.5),
     });
@@ -57,11 +49,7 @@ pub fn measure(urls: &[String]) -> Result<()> {
         report_figure_in("µs", &format!("{what}, to win"), now.won)?;
         report_figure_in("µs", &format!("{what}, a renewal"), now.kept)?;
     }
-    Line::Note(format!(
-        "server time of an election of the released program: to win {:.0} µs, a renewal with its observations {:.0} µs",
-        before.won, before.kept
-    ))
-    .print()
+    Ok(())
 }
 
 #[expect(clippy::cast_precision_loss, reason = "seconds in microseconds")]
@@ -134,9 +122,9 @@ impl Servers {
 }
 
 /// With a process of `quorate run`.
-fn lead_one(urls: &[String], election: &str, program: &str) -> Result<Release> {
-    let spec = Spec { election, identity: "leader".to_owned(), ttl: None, urls, work: None };
-    let agent = Agent::start_program(program, &spec)?;
+fn lead_one(urls: &[String]) -> Result<Release> {
+    let spec = Spec { election: "bench-one", identity: "leader".to_owned(), ttl: None, urls, work: None };
+    let agent = Agent::start(&spec)?;
     wait("a leader", || Ok(agent.send_request("/leaderz")?.code == 200))?;
     Ok(Box::new(move || {
         agent.signal(Signal::SIGTERM)?;

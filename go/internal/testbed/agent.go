@@ -40,21 +40,10 @@ func StartVoters(t T) *Voters {
 	return v
 }
 
-// ReleasesSince returns the released versions from the last one back to oldest.
-func ReleasesSince(t *testing.T, oldest string) []string {
-	script := Start(t, nil, filepath.Join(RepoRoot(t), "scripts/released.sh"), "--list")
-	versions := strings.Fields(script.WaitForSuccess(t))
-	index := slices.Index(versions, oldest)
-	if index < 0 {
-		t.Fatalf("%s is not among the releases %v", oldest, versions)
-	}
-	return versions[:index+1]
-}
-
-// WithRelease returns the same voters with the quorate binary of a released version, such as "0.4.0". It skips the test
-// in a checkout without history.
-func (v *Voters) WithRelease(t *testing.T, version string) *Voters {
-	script := Start(t, nil, filepath.Join(RepoRoot(t), "scripts/released.sh"), version)
+// WithLastRelease returns the same voters with the quorate binary of the last release. It skips the test in a checkout
+// without history.
+func (v *Voters) WithLastRelease(t *testing.T) *Voters {
+	script := Start(t, nil, filepath.Join(RepoRoot(t), "scripts/released.sh"))
 	if script.Wait(t) == "exit status 3" {
 		t.Skip(script.Output())
 	}

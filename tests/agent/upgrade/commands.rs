@@ -1,10 +1,9 @@
 //! `status`, `check` and `reset` on what another program stored.
 
 use quorate_testkit::candidate::eventually;
-use serde_json::Value;
 
-use crate::upgrade::harness::Program::{Current, PreRelease1, PreRelease2};
-use crate::upgrade::harness::{FORMAT_1_RECORD_KEY, MEMORY_KEY, Program, Rollout, TTL, with_releases};
+use crate::upgrade::harness::Program::{Current, Last};
+use crate::upgrade::harness::{MEMORY_KEY, Program, Rollout, TTL};
 
 fn assert_leader_is_shown(rollout: &Rollout, reader: Program) {
     let identity = rollout.leader().identity.as_str();
@@ -29,20 +28,6 @@ fn assert_leader_is_shown(rollout: &Rollout, reader: Program) {
     }
 }
 
-/// The severities of the findings of `check` about programs of format 1.
-fn findings_about_v0_1_0_pre1(rollout: &Rollout) -> Vec<Value> {
-    let checked = rollout.json(Current, "check");
-    let findings = checked["findings"].as_array().unwrap().iter();
-    findings.filter(|one| one.to_string().contains("0.1.0-pre1")).map(|one| one["severity"].clone()).collect()
-}
-
-/// There is no finding about a voter that misses the timeout.
-fn wait_for_finding_per_voter(rollout: &Rollout, severity: &str) {
-    eventually(&format!("a {severity} for each voter"), || {
-        findings_about_v0_1_0_pre1(rollout) == [severity; 3]
-    });
-}
-
 fn assert_reset_works(rollout: &mut Rollout, reader: Program) {
     let (code, printed) = rollout.command(reader, &["reset", "--yes"]);
     assert!(code == Some(1) && printed.contains("nothing was removed"), "{printed}");
@@ -50,7 +35,7 @@ fn assert_reset_works(rollout: &mut Rollout, reader: Program) {
     rollout.crash();
     let (code, printed) = rollout.command(reader, &["reset", "--yes"]);
     assert_eq!(code, Some(0), "{printed}");
-    assert_eq!(rollout.redis(&["EXISTS", MEMORY_KEY, FORMAT_1_RECORD_KEY]), ["0"; 3]);
+    assert_eq!(rollout.redis(&["EXISTS", MEMORY_KEY]), ["0"; 3]);
 }
 
 fn reads_and_resets(writer: Program, reader: Program) {
@@ -66,39 +51,14 @@ fn reads_and_resets(writer: Program, reader: Program) {
     assert_reset_works(&mut rollout, reader);
 }
 
-fn current_cli_reads_and_resets_old_version_data(release: Program) {
-    reads_and_resets(release, Current);
-}
-with_releases!(current_cli_reads_and_resets_old_version_data, v0_1_0_pre2: PreRelease2);
-
-fn old_cli_reads_and_resets_current_version_data(release: Program) {
-    reads_and_resets(Current, release);
-}
-with_releases!(old_cli_reads_and_resets_current_version_data, v0_1_0_pre2: PreRelease2);
-
 #[test]
 #[ignore = "needs a released program"]
-fn leader_of_v0_1_0_pre1_is_shown_but_fails_check() {
-    let Some(mut rollout) = Rollout::new(TTL) else { return };
-    rollout.lead(PreRelease1);
-    assert_leader_is_shown(&rollout, Current);
-    wait_for_finding_per_voter(&rollout, "failure");
-    assert_eq!(rollout.redis(&["EXISTS", MEMORY_KEY]), ["0"; 3]);
-    assert_eq!(rollout.records_of_format_1(), 3);
-    assert_reset_works(&mut rollout, Current);
+fn current_cli_reads_and_resets_last_release_data() {
+    reads_and_resets(Last, Current);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn check_notes_leftover_records_of_v0_1_0_pre1() {
-    let Some(mut rollout) = Rollout::new(TTL) else { return };
-    rollout.lead(PreRelease1);
-    rollout.end_all();
-    wait_for_finding_per_voter(&rollout, "note");
-    rollout.lead(PreRelease2);
-    assert_leader_is_shown(&rollout, Current);
-    wait_for_finding_per_voter(&rollout, "note");
-    rollout.end_all();
-    rollout.lead(Current);
-    assert_eq!(findings_about_v0_1_0_pre1(&rollout), [""; 0]);
+fn old_cli_reads_and_resets_current_version_data() {
+    reads_and_resets(Current, Last);
 }

@@ -1,4 +1,4 @@
-//! The released programs, and an election whose candidates can run any version.
+//! The last release's program, and an election whose candidates can run either version.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -10,7 +10,7 @@ use quorate_testkit::candidate::{
     Agent, Launch, Voters, boot_time, count, eventually, log_lines, logged_us, voter_timeout,
 };
 use quorate_testkit::leader_sampler::LeaderSampler;
-use quorate_testkit::{Version, last_release, released_program};
+use quorate_testkit::{Version, released_program};
 use serde_json::Value;
 
 pub const TTL: Duration = Duration::from_secs(4);
@@ -22,107 +22,25 @@ pub const FORMAT_1_RECORD_KEY: &str = "quorate:{orders}:record";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Program {
-    /// Version 0.1.0-pre1. The current version only opens what it stored.
-    PreRelease1,
-    /// Version 0.1.0-pre2. It runs next to the current version, as all later ones do.
-    PreRelease2,
-    V0_1_0,
-    V0_2_0,
-    V0_3_0,
-    V0_4_0,
-    V0_5_0,
     /// The last release.
     Last,
     Current,
 }
 
-/// Makes one test with each release since 0.2.0, and one with each older release that is named.
-macro_rules! with_releases {
-    ($body:ident $(, $name:ident: $older:ident)*) => {
-        mod $body {
-            use $crate::upgrade::harness::Program;
-
-            #[test]
-            #[ignore = "needs a released program"]
-            fn last_release() {
-                super::$body(Program::Last);
-            }
-
-            #[test]
-            #[ignore = "needs a released program"]
-            fn v0_5_0() {
-                super::$body(Program::V0_5_0);
-            }
-
-            #[test]
-            #[ignore = "needs a released program"]
-            fn v0_4_0() {
-                super::$body(Program::V0_4_0);
-            }
-
-            #[test]
-            #[ignore = "needs a released program"]
-            fn v0_3_0() {
-                super::$body(Program::V0_3_0);
-            }
-
-            #[test]
-            #[ignore = "needs a released program"]
-            fn v0_2_0() {
-                super::$body(Program::V0_2_0);
-            }
-            $(
-                #[test]
-                #[ignore = "needs a released program"]
-                fn $name() {
-                    super::$body(Program::$older);
-                }
-            )*
-        }
-    };
-}
-pub(super) use with_releases;
-
-/// In the order of [`Program`].
-const OLDER_RELEASES: [&str; Program::Last as usize] =
-    ["0.1.0-pre1", "0.1.0-pre2", "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
-
-/// As [`released_program`], and checks that only a test of the full run asks for an older release.
-pub fn released(version: &str) -> Option<PathBuf> {
-    let test = std::thread::current();
-    let in_name = |version: &str| format!("v{}", version.replace(['.', '-'], "_"));
-    assert!(
-        version == last_release()
-            || OLDER_RELEASES.iter().any(|older| test.name().unwrap().contains(&in_name(older))),
-        "put {} into the name of this test: the Makefile knows the tests of older releases by that",
-        in_name(version)
-    );
-    released_program(version)
-}
-
 impl Program {
-    pub fn releases_available() -> bool {
-        Self::Last.built().is_some()
-    }
+    pub const BOTH_ORDERS: [[Self; 2]; 2] = [[Self::Last, Self::Current], [Self::Current, Self::Last]];
 
     pub fn path(self) -> &'static Path {
         self.built().unwrap()
     }
 
+    /// `None` for the last release if the repository's history is missing.
     pub fn built(self) -> Option<&'static Path> {
-        static BUILT: [OnceLock<Option<PathBuf>>; Program::Current as usize] =
-            [const { OnceLock::new() }; Program::Current as usize];
-        let version = match self {
-            Self::Current => return Some(Path::new(env!("CARGO_BIN_EXE_quorate"))),
-            Self::Last => last_release(),
-            older => OLDER_RELEASES[older as usize],
-        };
-        BUILT[self as usize].get_or_init(|| released(version)).as_deref()
-    }
-
-    /// This release and the present program, in both orders.
-    pub fn both_orders(self) -> [[Self; 2]; 2] {
-        [[self, Self::Current], [Self::Current, self]]
+        static RELEASED: OnceLock<Option<PathBuf>> = OnceLock::new();
+        match self {
+            Self::Last => RELEASED.get_or_init(released_program).as_deref(),
+            Self::Current => Some(Path::new(env!("CARGO_BIN_EXE_quorate"))),
+        }
     }
 }
 
@@ -137,9 +55,9 @@ pub struct Rollout {
 }
 
 impl Rollout {
-    /// On one server of each version; `None` without the released programs.
+    /// On one server of each version; `None` without the released program.
     pub fn new(ttl: Duration) -> Option<Self> {
-        Program::releases_available().then(|| {
+        Program::Last.built().map(|_| {
             let servers = [Version::Redis62, Version::Redis70, Version::Valkey81].map(Version::start).into();
             Self::on(Voters { servers }, ttl)
         })

@@ -1,4 +1,4 @@
-//! Standbys of earlier releases, after a restarted container has released its predecessor's lease.
+//! A standby of the last release, after a restarted container has released its predecessor's lease.
 
 use std::time::Duration;
 

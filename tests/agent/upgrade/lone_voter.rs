@@ -4,12 +4,12 @@ use quorate_testkit::candidate::{Launch, Voters, eventually};
 use quorate_testkit::leader_sampler::LeaderSampler;
 use quorate_testkit::process::{quorate, stdout_of};
 
-use crate::upgrade::harness::{Program, TTL, with_releases};
+use crate::upgrade::harness::{Program, TTL};
 
-with_releases!(unnamed_voter_works_across_versions_and_grows_to_three);
-
-fn unnamed_voter_works_across_versions_and_grows_to_three(release: Program) {
-    let Some(program) = release.built() else { return };
+#[test]
+#[ignore = "needs a released program"]
+fn unnamed_voter_works_across_versions_and_grows_to_three() {
+    let Some(program) = Program::Last.built() else { return };
     let mut voters = Voters::warmed_up(1, TTL);
     let url = voters.servers[0].url();
 
@@ -46,9 +46,9 @@ fn unnamed_voter_works_across_versions_and_grows_to_three(release: Program) {
     assert!(!forgotten.leads());
 }
 
-with_releases!(old_version_standby_waits_for_recovered_lease);
-
-fn old_version_standby_waits_for_recovered_lease(release: Program) {
-    let Some(program) = release.built() else { return };
+#[test]
+#[ignore = "needs a released program"]
+fn last_release_standby_waits_for_recovered_lease() {
+    let Some(program) = Program::Last.built() else { return };
     crate::one_voter::assert_leader_survives_data_loss(|standby| standby.with_program(program));
 }

@@ -1,4 +1,4 @@
-//! Pauses and the history next to released programs, which store them in other ways.
+//! Pauses and the history next to the last release.
 
 use std::path::Path;
 use std::process::Command;
@@ -7,11 +7,12 @@ use quorate_testkit::candidate::{Launch, Voters, eventually};
 use quorate_testkit::process::{quorate, stdout_of};
 use serde_json::Value;
 
-use super::harness::{LONG_TTL, Program, with_releases};
+use super::harness::{LONG_TTL, Program};
 
-/// Version 0.1.0 keeps the first hundred requests when it writes one, and this one keeps more.
-fn mixed_versions_share_pauses_and_history(release: Program) {
-    let Some(old) = release.built() else { return };
+#[test]
+#[ignore = "needs a released program"]
+fn mixed_versions_share_pauses_and_history() {
+    let Some(old) = Program::Last.built() else { return };
     let new = Path::new(env!("CARGO_BIN_EXE_quorate"));
     let voters = Voters::warmed_up(3, LONG_TTL);
     let run = |program: &Path, words: &[&str]| -> Value {
@@ -27,34 +28,23 @@ fn mixed_versions_share_pauses_and_history(release: Program) {
     eventually("it leads", || agent.leads());
     run(old, &["pause", "--election=orders", "--for=1h"]);
 
-    // With a leader, so that `resume` need not wait for one.
-    let _tenants = Launch::new("new", voters.urls(), LONG_TTL).election("tenant-{1..105}").start();
-    std::thread::scope(|scope| {
-        for first in 1..=5 {
-            scope.spawn(move || {
-                for number in (first..=105).step_by(5) {
-                    let election = format!("--election=tenant-{number}");
-                    run(new, &["pause", &election, "--for=1h"]);
-                    run(new, &["resume", &election]);
-                }
-            });
-        }
-    });
-
     run(old, &["pause", "--all", "--for=1h"]);
     run(old, &["resume", "--all"]);
 
     for program in [old, new] {
         assert!(run(program, &["status", "--election=orders"])["pause"].is_object());
-        assert!(run(program, &["status", "--election=tenant-1"])["pause"].is_null());
-        assert_eq!(run(program, &["history", "--election=orders"])[0]["ended"], "pause");
+        // The leader writes the end of its term just after its release.
+        eventually("the history has the pause", || {
+            run(program, &["history", "--election=orders"])[0]["ended"] == "pause"
+        });
     }
     assert_eq!(run(new, &["resume", "--election=orders"])["leader"]["identity"], "old");
 }
-with_releases!(mixed_versions_share_pauses_and_history, v0_1_0: V0_1_0);
 
-fn mixed_versions_switch_over_and_show_same_history(release: Program) {
-    let Some(old) = release.built() else { return };
+#[test]
+#[ignore = "needs a released program"]
+fn mixed_versions_switch_over_and_show_same_history() {
+    let Some(old) = Program::Last.built() else { return };
     let voters = Voters::warmed_up(3, LONG_TTL);
     let earlier = Launch::new("old", voters.urls(), LONG_TTL).with_program(old).start();
     eventually("it leads", || earlier.leads());
@@ -70,4 +60,3 @@ fn mixed_versions_switch_over_and_show_same_history(release: Program) {
         });
     }
 }
-with_releases!(mixed_versions_switch_over_and_show_same_history);

@@ -1,15 +1,15 @@
-//! Releases under Sentinel. Version 0.1.0 neither stores which server its Sentinels name, nor discovers any.
+//! Both versions under Sentinel.
 
 use quorate_testkit::candidate::{Launch, eventually, memory_field};
 use quorate_testkit::leader_sampler::LeaderSampler;
 use quorate_testkit::{Sentinels, Version};
 
-use super::harness::{Program, TTL, with_releases};
+use super::harness::{Program, TTL};
 
-with_releases!(mixed_versions_share_data_and_survive_manual_sentinel_failover, v0_1_0: V0_1_0);
-
-fn mixed_versions_share_data_and_survive_manual_sentinel_failover(release: Program) {
-    let Some(program) = release.built() else { return };
+#[test]
+#[ignore = "needs a released program"]
+fn mixed_versions_share_data_and_survive_manual_sentinel_failover() {
+    let Some(program) = Program::Last.built() else { return };
     let group = Sentinels::new(Version::Redis70);
     let launch = |identity| {
         Launch::new(identity, [("a", Sentinels::url_at(group.sentinels[0].port()))], TTL)

@@ -1,17 +1,22 @@
-//! This version and an earlier one, in any mixture.
+//! This version and the last release, in any mixture.
 
+use nix::sys::signal::Signal;
 use quorate_local_redis::RestartData;
-use quorate_testkit::candidate::{Launch, eventually, memory_field, record, throughout};
+use quorate_testkit::candidate::{Launch, Voters, eventually, leader_and_standby, memory_field, record};
 
-use crate::upgrade::harness::Program::{Current, PreRelease1, PreRelease2};
-use crate::upgrade::harness::{LONG_TTL, MEMORY_KEY, Program, Rollout, TTL, with_releases};
+use crate::upgrade::harness::Program::{Current, Last};
+use crate::upgrade::harness::{LONG_TTL, Program, Rollout, TTL};
+use crate::verify::{assert_takes_over_by_release, promised_end};
 
-fn replace_forward_and_back(mut rollout: Rollout, released: Program) {
+#[test]
+#[ignore = "needs a released program"]
+fn rolling_upgrade_and_rollback_hand_over_promptly() {
+    let Some(mut rollout) = Rollout::new(LONG_TTL) else { return };
     for _ in 0..3 {
-        rollout.start(released);
+        rollout.start(Last);
     }
     rollout.await_leader();
-    for program in [Current, released, Current] {
+    for program in [Current, Last, Current] {
         for _ in 0..3 {
             rollout.replace(program);
         }
@@ -19,32 +24,18 @@ fn replace_forward_and_back(mut rollout: Rollout, released: Program) {
     rollout.end_all();
 }
 
-fn rolling_upgrade_and_rollback_hand_over_promptly(release: Program) {
-    let Some(rollout) = Rollout::new(LONG_TTL) else { return };
-    replace_forward_and_back(rollout, release);
-}
-with_releases!(rolling_upgrade_and_rollback_hand_over_promptly, v0_1_0_pre2: PreRelease2);
-
 #[test]
 #[ignore = "needs a released program"]
-fn rolling_upgrade_works_on_records_of_v0_1_0_pre1() {
-    let Some(mut rollout) = Rollout::new(LONG_TTL) else { return };
-    rollout.lead(PreRelease1);
-    rollout.end_all();
-    replace_forward_and_back(rollout, PreRelease2);
-}
-
-fn failover_between_versions_waits_for_lease_expiry(release: Program) {
+fn failover_between_versions_waits_for_lease_expiry() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
-    rollout.lead(release);
-    for program in [Current, release, Current] {
+    rollout.lead(Last);
+    for program in [Current, Last, Current] {
         rollout.start(program);
         let until = rollout.crash();
         rollout.await_successor(until);
     }
     rollout.end_all();
 }
-with_releases!(failover_between_versions_waits_for_lease_expiry, v0_1_0_pre2: PreRelease2);
 
 fn keeps_leading_while_voters_restart(leader: Program, standby: Program) {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
@@ -70,58 +61,28 @@ fn keeps_leading_while_voters_restart(leader: Program, standby: Program) {
     rollout.end_all();
 }
 
-fn old_version_leader_survives_voter_restarts_and_hands_over(release: Program) {
-    keeps_leading_while_voters_restart(release, Current);
+#[test]
+#[ignore = "needs a released program"]
+fn last_release_leader_survives_voter_restarts_and_hands_over() {
+    keeps_leading_while_voters_restart(Last, Current);
 }
-with_releases!(old_version_leader_survives_voter_restarts_and_hands_over, v0_1_0_pre2: PreRelease2);
-
-fn current_version_leader_survives_voter_restarts_and_hands_over(release: Program) {
-    keeps_leading_while_voters_restart(Current, release);
-}
-with_releases!(current_version_leader_survives_voter_restarts_and_hands_over, v0_1_0_pre2: PreRelease2);
 
 #[test]
 #[ignore = "needs a released program"]
-fn records_are_converted_while_v0_1_0_pre2_leads() {
-    let Some(mut rollout) = Rollout::new(TTL) else { return };
-    rollout.lead(PreRelease1);
-    rollout.end_all();
-    rollout.lead(PreRelease2);
-    rollout.start(PreRelease2);
-    assert_eq!(rollout.records_of_format_1(), 3);
-    rollout.start(Current);
-    let sampler = rollout.sampler();
-    eventually("all are converted", || rollout.records_of_format_1() == 0);
-    throughout(2 * TTL, || rollout.assert_same_term());
-    eventually("all see the leader", || {
-        rollout.agents.iter().all(|agent| agent.sees_leader(&rollout.agents[0].identity))
+fn current_version_leader_survives_voter_restarts_and_hands_over() {
+    keeps_leading_while_voters_restart(Current, Last);
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn last_release_standby_waits_for_verify_promise() {
+    let Some(program) = Last.built() else { return };
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let [leader, standby] = leader_and_standby(|identity| {
+        let launch = Launch::new(identity, voters.urls(), LONG_TTL);
+        if identity == "leader" { launch } else { launch.with_program(program) }
     });
-    eventually("it holds all voters", || rollout.leader().holds(3));
-    rollout.assert_same_term();
-    assert_eq!(rollout.records_of_format_1(), 0);
-    sampler.finish();
-    // The standby of 0.1.0-pre2 has seen the record move, too.
-    rollout.terminate(2);
-    let until = rollout.crash();
-    rollout.await_successor(until);
-    rollout.end_all();
-}
-
-#[test]
-#[ignore = "needs a released program"]
-fn wait_marks_orphaned_by_v0_1_0_pre2_are_removed() {
-    let Some(mut rollout) = Rollout::new(TTL) else { return };
-    let has =
-        |rollout: &Rollout, name| rollout.redis(&["HEXISTS", MEMORY_KEY, name]).iter().any(|is| is == "1");
-    rollout.lead(Current);
-    rollout.start(PreRelease2);
-    let until = rollout.crash();
-    rollout.await_successor(until);
-    rollout.end_all();
-    eventually("the last voter has removed the record, too", || !has(&rollout, "=orders"));
-    assert!(has(&rollout, "~orders"));
-    // Nobody asks for that name again.
-    let launch = Launch::new("other", rollout.voters.urls(), TTL);
-    let _other = launch.election("billing").start();
-    eventually("they are cleared up", || !has(&rollout, "~orders"));
+    let end = promised_end(&leader, leader.term().unwrap(), "&forMs=1500");
+    leader.signal(Signal::SIGTERM);
+    assert_takes_over_by_release(&standby, end);
 }

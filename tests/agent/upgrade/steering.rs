@@ -1,4 +1,4 @@
-//! Pause, switchover and balance with this version and an earlier one, in both directions.
+//! Pause, switchover and balance with this version and the last release, in both directions.
 
 use std::process::Command;
 use std::time::Duration;
@@ -6,18 +6,20 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, log_lines};
 use quorate_testkit::process;
 
-use crate::upgrade::harness::Program::Current;
-use crate::upgrade::harness::{Program, Rollout, TTL, with_releases};
+use crate::upgrade::harness::Program::{Current, Last};
+use crate::upgrade::harness::{Program, Rollout, TTL};
 
-fn switchover_and_pause_work_across_versions(release: Program) {
+#[test]
+#[ignore = "needs a released program"]
+fn switchover_and_pause_work_across_versions() {
     /// The shortest TTL that allows the tests' longest voter timeout. A pause may wait for it.
     const TTL: Duration = Duration::from_secs(5);
-    for [first, second] in release.both_orders() {
+    for [first, second] in Program::BOTH_ORDERS {
         let Some(mut rollout) = Rollout::new(TTL) else { return };
         rollout.voters.warm_up(TTL);
         rollout.lead(first);
         rollout.start(second);
-        for (program, next) in [(Current, 1), (release, 0), (release, 1), (Current, 0)] {
+        for (program, next) in [(Current, 1), (Last, 0), (Last, 1), (Current, 0)] {
             let to = format!("--to={}", rollout.agents[next].identity);
             eventually("it is able", || {
                 rollout.command(program, &["switchover", "--dry-run", &to]).0 == Some(0)
@@ -25,7 +27,7 @@ fn switchover_and_pause_work_across_versions(release: Program) {
             let (code, printed) = rollout.command(program, &["switchover", &to]);
             assert!(code == Some(0) && rollout.agents[next].leads(), "{printed}");
         }
-        for [pausing, resuming] in release.both_orders() {
+        for [pausing, resuming] in Program::BOTH_ORDERS {
             let (code, printed) = rollout.command(pausing, &["pause", "--for=1h"]);
             assert!(code == Some(0) && !rollout.agents.iter().any(Agent::leads), "{printed}");
             assert_eq!(rollout.command(resuming, &["resume"]).0, Some(0));
@@ -33,7 +35,6 @@ fn switchover_and_pause_work_across_versions(release: Program) {
         }
     }
 }
-with_releases!(switchover_and_pause_work_across_versions, v0_1_0_pre2: PreRelease2);
 
 fn led(agent: &Agent) -> usize {
     agent.status()["elections"].as_array().unwrap().iter().filter(|one| one["role"] == "leader").count()
@@ -42,7 +43,7 @@ fn led(agent: &Agent) -> usize {
 fn shares_and_pauses_a_set(first: Program, second: Program) {
     /// A command asks only once. The default ttl has room for this much.
     const LONG_VOTER_TIMEOUT: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
-    if !Program::releases_available() {
+    if Last.built().is_none() {
         return;
     }
 
@@ -74,12 +75,14 @@ fn shares_and_pauses_a_set(first: Program, second: Program) {
     eventually("the other leads all", || led(&two) == 4);
 }
 
-fn current_version_joins_set_of_old_version(release: Program) {
-    shares_and_pauses_a_set(release, Current);
+#[test]
+#[ignore = "needs a released program"]
+fn current_version_joins_set_of_last_release() {
+    shares_and_pauses_a_set(Last, Current);
 }
-with_releases!(current_version_joins_set_of_old_version, v0_1_0_pre2: PreRelease2);
 
-fn old_version_joins_set_of_current_version(release: Program) {
-    shares_and_pauses_a_set(Current, release);
+#[test]
+#[ignore = "needs a released program"]
+fn last_release_joins_set_of_current_version() {
+    shares_and_pauses_a_set(Current, Last);
 }
-with_releases!(old_version_joins_set_of_current_version, v0_1_0_pre2: PreRelease2);

@@ -1,8 +1,10 @@
-//! Trials next to a release. Version 0.2.0 gives three, and knows neither causes nor start times.
+//! Trials next to the last release.
+
+use std::path::Path;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 
-use super::harness::{LONG_TTL, Program, with_releases};
+use super::harness::{LONG_TTL, Program};
 
 const QUICK: &str = "--min-ready=200ms";
 const PROBE: &str =
@@ -18,38 +20,40 @@ fn pod(voters: &Voters, revision: &str, more: &[&str], command: &[&str]) -> Laun
         .environment("KUBERNETES_SERVICE_HOST", "127.0.1.1")
 }
 
-fn good(voters: &Voters, revision: &str) -> Launch {
+pub fn good(voters: &Voters, revision: &str) -> Launch {
     pod(voters, revision, &[QUICK], &["sleep", "600"])
 }
 
-fn start_until_readyz_contains(launch: Launch, text: &str) -> Agent {
+pub fn crashing(voters: &Voters, revision: &str, volume: &Path) -> Launch {
+    pod(voters, revision, &[&format!("--state-dir={}", volume.display()), "--min-ready=1h"], &["false"])
+}
+
+pub fn start_until_readyz_contains(launch: Launch, text: &str) -> Agent {
     let agent = launch.start();
     eventually(text, || agent.send_request("/readyz").1.contains(text));
     agent
 }
 
-fn start_proven(launch: Launch) -> Agent {
+pub fn start_proven(launch: Launch) -> Agent {
     let agent = launch.start();
     eventually("it leads, and is Ready", || agent.leads() && agent.code("/readyz") == 200);
     agent
 }
 
-fn trials_and_verdicts_work_across_versions(release: Program) {
-    let Some(program) = release.built() else { return };
+#[test]
+#[ignore = "needs a released program"]
+fn trials_and_verdicts_work_across_versions() {
+    let Some(program) = Program::Last.built() else { return };
     let voters = Voters::warmed_up(3, LONG_TTL);
     let volumes = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    let crashing = |voters: &Voters, number: usize| {
-        let volume = format!("--state-dir={}", volumes[number].path().display());
-        pod(voters, &format!("broken{number}"), &[&volume, "--min-ready=1h"], &["false"])
-    };
+    let crashing =
+        |voters: &Voters, number: usize| crashing(voters, &format!("broken{number}"), volumes[number].path());
 
     let old = start_proven(good(&voters, "old").with_program(program));
     let broken =
         start_until_readyz_contains(crashing(&voters, 0), "did not stay ready in 1 try (exit code 1)");
-    // Two minutes and the probe's timeout. Without the leader's start time it is four times as long, as in a
-    // third trial.
-    let timeout_s = if release == Program::V0_2_0 { 4 * 140 } else { 140 };
-    assert_eq!(broken.wait_for_log("asking the leader to hand over")[0]["timeout_s"], timeout_s);
+    // Two minutes and the probe's timeout.
+    assert_eq!(broken.wait_for_log("asking the leader to hand over")[0]["timeout_s"], 140);
     eventually("the released one leads again, and reads the verdict", || {
         old.leads() && old.status()["candidates"][0]["revision"]["standing"] == "failed"
     });
@@ -58,8 +62,8 @@ fn trials_and_verdicts_work_across_versions(release: Program) {
     let new = start_proven(good(&voters, "new"));
     old.terminate();
     let term = new.term();
-    let verdict = if release == Program::V0_2_0 { "is not proven after" } else { "did not stay ready" };
-    let broken = start_until_readyz_contains(crashing(&voters, 1).with_program(program), verdict);
+    let broken =
+        start_until_readyz_contains(crashing(&voters, 1).with_program(program), "did not stay ready");
     eventually("the present one leads again", || new.term() > term);
     broken.terminate();
     start_proven(good(&voters, "back").with_program(program));
@@ -70,4 +74,3 @@ fn trials_and_verdicts_work_across_versions(release: Program) {
     start_until_readyz_contains(crashing(&elsewhere, 0).with_program(program), "has failed");
     start_until_readyz_contains(crashing(&elsewhere, 1), "has failed");
 }
-with_releases!(trials_and_verdicts_work_across_versions);

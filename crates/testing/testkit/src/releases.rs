@@ -1,4 +1,4 @@
-//! The released versions, which `scripts/released.sh` reads from the table in docs/operate/upgrading.md.
+//! The last release, as `scripts/released.sh` names and builds it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,14 +13,14 @@ fn script() -> Command {
 
 /// The version of the last release.
 pub fn last_release() -> &'static str {
-    static NEWEST_FIRST: LazyLock<String> = LazyLock::new(|| stdout_of(script().arg("--list")));
-    NEWEST_FIRST.lines().next().unwrap()
+    static VERSION: LazyLock<String> = LazyLock::new(|| stdout_of(script().arg("--version")));
+    VERSION.trim_end()
 }
 
-/// The program of a release, which is built once for each machine. `None` if the repository's history is
+/// The program of the last release, which is built once for each machine. `None` if the repository's history is
 /// missing, as in an unpacked archive.
-pub fn released_program(version: &str) -> Option<PathBuf> {
-    let built = script().arg(version).output().unwrap();
+pub fn released_program() -> Option<PathBuf> {
+    let built = script().output().unwrap();
     let printed = String::from_utf8_lossy(&built.stderr);
     if built.status.code() == Some(3) {
         not_tested(&format!("upgrades: {printed}"));
