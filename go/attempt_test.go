@@ -17,10 +17,6 @@ import (
 	"quorate.dev/go/internal/testbed"
 )
 
-// The last release whose agent supports neither Quorate-Lease-Id nor GET /holder. The Makefile selects tests of old
-// releases by the version in their names, such as v0_1_0.
-const oldestRelease = "0.1.0"
-
 type acquireFunc func(*quorate.Client, context.Context, string, ...quorate.Option) (*quorate.Lease, error)
 
 var acquireFuncs = []acquireFunc{(*quorate.Client).Lock, (*quorate.Client).TryLock, (*quorate.Client).Campaign}
@@ -83,17 +79,15 @@ func withEachAgent(t *testing.T, test func(t *testing.T, ctx context.Context, r 
 		ctx, name := setUp(t)
 		test(t, ctx, newRelayFixture(t, ctx, voters, name), name)
 	})
-	for _, version := range testbed.ReleasesSince(t, oldestRelease) {
-		t.Run("v"+strings.ReplaceAll(version, ".", "_"), func(t *testing.T) {
-			ctx, name := setUp(t)
-			test(t, ctx, newRelayFixture(t, ctx, voters.WithRelease(t, version), name), name)
-		})
-	}
+	t.Run("last_release", func(t *testing.T) {
+		ctx, name := setUp(t)
+		test(t, ctx, newRelayFixture(t, ctx, voters.WithLastRelease(t), name), name)
+	})
 }
 
 func TestCancelDuringGrantLeaksNoLease(t *testing.T) {
 	withEachAgent(t, func(t *testing.T, ctx context.Context, r *relayFixture, name string) {
-		// In the second round, the client knows whether the agent accepts lease IDs.
+		// In the second round, the client has an idle connection.
 		for range 2 {
 			for _, acquire := range acquireFuncs {
 				waiting, cancel := context.WithCancel(ctx)
@@ -146,21 +140,6 @@ func TestLostMessagesLeakNoLease(t *testing.T) {
 	r.interceptOnce("DELETE", lose)
 	testbed.Check(t, lease.Release())
 	r.expectNoLeases(t)
-}
-
-func TestOldAgentLimitationsAreReported_v0_1_0(t *testing.T) {
-	ctx, name := setUp(t)
-	r := newRelayFixture(t, ctx, voters.WithRelease(t, oldestRelease), name)
-	if _, err := r.client.Holder(ctx, name); !errors.Is(err, errors.ErrUnsupported) || !strings.Contains(err.Error(), "upgrade") {
-		t.Error(err)
-	}
-	r.interceptOnce(`"term"`, func() bool { return false })
-	if _, err := r.client.Lock(ctx, name); !errors.Is(err, quorate.ErrUnreachable) || len(r.log) != 1 {
-		t.Fatal(err, len(r.log))
-	}
-	if line := <-r.log; !strings.Contains(line, "may stay locked") || !strings.Contains(line, name) {
-		t.Error(line)
-	}
 }
 
 func TestCancelledCallDoesNotWaitForHungAgent(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// Older agents close a connection after 10 s of idleness. Close it first, so that no request races with that.
+	// The agent closes idle connections, also early if it has too many. Close them first, so that no request races with that.
 	idleTimeout = 5 * time.Second
 	// Each concurrent lease needs its own connection.
 	maxIdleConnections = 64
@@ -51,8 +51,6 @@ type Client struct {
 	token     string
 	logger    *slog.Logger
 	now       func() instant
-	// Whether the agent used the client-chosen ID for the latest lease.
-	acceptsIDs atomic.Bool
 	// Whether "may stay locked" has been logged since the latest lease. A campaign would log it four times a second.
 	hasWarned atomic.Bool
 }

@@ -15,8 +15,8 @@ import (
 // A crashed holder is reported until its lease expires. Use the result for display only: mutual exclusion requires
 // acquiring the name.
 //
-// The error matches [ErrLocked] if another kind of Redis lock holds the name, and [errors.ErrUnsupported] if the agent
-// is too old for this query.
+// The error matches [ErrLocked] if another kind of Redis lock holds the name, and [errors.ErrUnsupported] if the
+// server is not an agent.
 func (c *Client) Holder(ctx context.Context, name string, options ...Option) (*Holder, error) {
 	holders, err := c.Holders(ctx, name, options...)
 	for _, holder := range holders {
@@ -45,7 +45,7 @@ func (c *Client) Holders(ctx context.Context, name string, options ...Option) ([
 	case err != nil && ctx.Err() != nil:
 		return nil, fmt.Errorf("quorate: querying the holder of %q: %w", name, ctx.Err())
 	case httpStatus(err) == http.StatusNotFound, err == nil && len(reply.Holders) == 0:
-		return nil, fmt.Errorf("quorate: the server does not support GET /holder: check that it is a `quorate agent`, and upgrade it: %w", errors.ErrUnsupported)
+		return nil, fmt.Errorf("quorate: the server does not support GET /holder: check that it is a `quorate agent`: %w", errors.ErrUnsupported)
 	case err != nil:
 		return nil, err
 	}
