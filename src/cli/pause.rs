@@ -72,7 +72,7 @@ It waits for every slot of `exec --limit`. With --all it waits for every electio
 election that is still led. If the voters' user may not list the elections (HSCAN), it cannot wait, and exits with 75.
 
 Exits with 0 when nobody leads, 69 if fewer than a quorum of voters respond or they store another list of voters, and 75 if somebody still leads although the time to \
-stop the work (timing.drainTimeout) or the pause itself is over: candidates of earlier versions do not support pauses.";
+stop the work (timing.drainTimeout) or the pause itself is over.";
 
 const RESUME_EXAMPLES: &str = "\
 Examples:

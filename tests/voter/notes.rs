@@ -159,21 +159,9 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn history_keeps_newest_hundred_and_latest_per_election(version) {
-        let fixture = VoterFixture::new(version);
-        let entry = |term: usize, election: &str| note(&format!("{term} {election}"), "x", Duration::from_hours(1));
-        let runs = |election: &str, count| (0..count).map(|term| entry(term, election)).collect::<Vec<_>>();
-        let names = |notes: &[Note]| notes.iter().rev().map(|note| note.name.clone()).collect::<Vec<_>>();
-        let nightly = runs("nightly backup", 12);
-        let frequent = runs("frequent", 150);
-        let kept = retained(&fixture, Retention::History, &[&nightly[..], &frequent].concat()).await;
-        assert_eq!(kept, names(&[&nightly[2..], &frequent[50..]].concat()));
-
-        let many: Vec<_> = (0..10).flat_map(|term| (0..70).map(move |job| entry(term, &format!("job-{job}")))).collect();
-        let kept = retained(&fixture, Retention::History, &many).await;
-        assert_eq!(kept.len(), 500);
-        assert_eq!(kept[..100], names(&many[600..]));
-        assert_eq!(kept[494..], names(&nightly[6..]), "each election has as many, or one more");
+    async fn single_list_of_history_keeps_newest_five_hundred(version) {
+        let kept = retained(&VoterFixture::new(version), Retention::History, &tenures("job", 0..501)).await;
+        assert_eq!((kept.len(), kept[499].as_str()), (500, "1 job"));
     }
 }
 

@@ -11,7 +11,7 @@ use super::{
 
 const HISTORY: &str = "quorate:memory:notes:history";
 
-/// Puts notes before those of every voter, as version 0.1.0 stores them: name, text, and an end in an hour.
+/// Puts notes before those of every voter, as they are stored: name, text, and an end in an hour.
 fn prepend_notes(voters: &Voters, key: &str, notes: impl Iterator<Item = (String, Value)>) {
     let end_ms = clock::now().wall_us / 1000 + 3_600_000;
     let notes: Vec<_> = notes.map(|(name, text)| json!([name, text.to_string(), end_ms])).collect();

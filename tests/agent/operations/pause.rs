@@ -172,7 +172,7 @@ fn pause_expiring_before_work_stops_exits_75() {
     let _worker = start_slow_stopping_leader("worker", &voters, LONG_TTL);
     let paused = quorate("pause", &voters, &["--for=1s"]);
     assert!(paused.code == Some(75) && paused.err.contains("the pause expired before"), "{paused:?}");
-    assert!(paused.err.contains("If the leader runs an earlier version"), "{paused:?}");
+    assert!(paused.err.contains("Give a `--for` that is longer"), "{paused:?}");
 }
 
 #[test]

@@ -128,20 +128,6 @@ fn switchover_to_unknown_resigned_or_paused_candidate_is_refused() {
     refused("b", "the election is paused by ann@");
 }
 
-#[test]
-#[ignore = "slow"]
-fn older_candidate_without_heartbeat_is_eligible_for_switchover() {
-    let voters = Voters::warmed_up(3, TTL);
-    let agent = candidate("agent", &voters, TTL);
-    eventually("a leader", || agent.leads());
-    let text = json!({"identity": "old", "priority": 0, "wantsBack": false}).to_string();
-    let notes = json!([["old", text, clock::now().wall_us / 1000 + 3_600_000]]).to_string();
-    for server in &voters.servers {
-        assert_eq!(server.command(&["SET", "quorate:{orders}:notes:candidates", &notes]).unwrap(), "OK");
-    }
-    wait_until_eligible(&voters, "old");
-}
-
 /// The candidate's last heartbeat stays at the voters for a while.
 #[test]
 #[ignore = "slow"]
@@ -157,7 +143,6 @@ fn switchover_to_unresponsive_candidate_is_refused() {
     a.assert_still_leads(term);
 }
 
-/// Earlier versions keep only a hundred requests of a key prefix when they write one.
 #[test]
 #[ignore = "slow"]
 fn switchover_that_could_evict_pause_is_refused() {

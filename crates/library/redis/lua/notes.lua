@@ -6,7 +6,6 @@
 local MAX_NOTES = tonumber(ARGV[1])
 -- At least as many ended requests as there can be others. Every candidate reads them all, once per ttl.
 local MAX_REQUESTS = 200
--- As version 0.2.0 keeps the history of single elections.
 local MAX_HISTORY, MAX_PER_ELECTION = 500, 10
 
 local time = redis.call('TIME')
@@ -82,7 +81,7 @@ function retain.newest(notes)
   return first(notes, MAX_NOTES)
 end
 
--- Pauses are stored first and ended requests last, because earlier versions keep the first MAX_NOTES when they write.
+-- Pauses get the room first, and ended requests last.
 function retain.requests(notes)
   local kept, switchovers, ended = {}, {}, {}
   for _, note in ipairs(notes) do
@@ -97,27 +96,8 @@ function retain.requests(notes)
   return first(kept, MAX_REQUESTS)
 end
 
--- The newest have rank 0. An older one has rank n if it is the n-th latest of its election. Low ranks get the room first.
 function retain.history(notes)
-  local counts, ranks = {}, {}
-  for index, note in ipairs(notes) do
-    local election = election_of(note[1])
-    counts[election] = (counts[election] or 0) + 1
-    ranks[index] = index <= MAX_NOTES and 0 or counts[election]
-  end
-  local stays, room = {}, MAX_HISTORY
-  for rank = 0, MAX_PER_ELECTION do
-    for index = 1, #notes do
-      if ranks[index] == rank and room > 0 then
-        stays[index], room = true, room - 1
-      end
-    end
-  end
-  local kept = {}
-  for index, note in ipairs(notes) do
-    kept[#kept + 1] = stays[index] and note or nil
-  end
-  return kept
+  return first(notes, MAX_HISTORY)
 end
 
 local function store(key, notes)

@@ -15,7 +15,7 @@ const BROADCAST_MESSAGE: &str = "notes";
 /// set follows.
 const TOPIC_MESSAGE_PREFIX: &str = "notes ";
 /// The start of the message that a leader has crashed. Its ballot follows, and the milliseconds since its last
-/// renewal. Quorate 0.6.0 and earlier only poll after this message.
+/// renewal.
 const CRASH_MESSAGE_PREFIX: &str = "crashed ";
 
 /// What the next process of a killed container knows about the leader that died in it.
@@ -34,8 +34,7 @@ pub struct CrashedLeader {
 pub enum Audience {
     /// All candidates of the key prefix.
     Prefix,
-    /// Only the candidates of the election that the notification names. Candidates that run Quorate 0.2.0 do
-    /// not reread the changed data after such a notification.
+    /// Only the candidates of the election that the notification names.
     Election,
 }
 

@@ -74,8 +74,7 @@ pub enum Selection {
     Group(u8),
 }
 
-/// Which notes of a kind a voter keeps when there are more than [`MAX_NOTES`]. Earlier versions of Quorate
-/// always keep the first [`MAX_NOTES`] when they write.
+/// Which notes of a kind a voter keeps when there are more than [`MAX_NOTES`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Retention {
     /// Keep the newest notes.
@@ -83,8 +82,8 @@ pub enum Retention {
     /// For operators' requests: keep up to 200. Pauses have priority, then switchovers, then the newest
     /// requests that have ended. A request is never replaced by a request with a smaller sequence number.
     Requests,
-    /// For history entries, which are named `TERM ELECTION`: keep the newest [`MAX_NOTES`], and the last ten
-    /// of each election, up to 500 in all.
+    /// For the one list in which Quorate up to 0.2.0 stored history: keep the newest 500, which is all that it
+    /// held, so that a change of voters copies it whole.
     History,
     /// History notes that are stored separately per election. Each election keeps its last [`MAX_NOTES`], or
     /// ten if the bucket that it shares with other elections runs out of room.

@@ -107,8 +107,7 @@ impl Ticket {
         self.notifiers.first.notified().await;
     }
 
-    /// Waits until the voter announces that this ticket is second in the queue. No announcement is made when
-    /// a waiter that runs Quorate 0.1.0 leaves.
+    /// Waits until the voter announces that this ticket is second in the queue.
     pub async fn became_second(&self) {
         self.notifiers.second.notified().await;
     }

@@ -171,7 +171,8 @@ impl Rebalancer {
         self.members.len()
     }
 
-    /// Whether another member of the set is missing from `roster`, the list of candidates.
+    /// Whether another member of the set is missing from `roster`, the list of candidates, which has room for
+    /// far fewer than a set may have.
     pub(crate) fn has_unlisted_members(&self, roster: &Roster, now: Moment) -> bool {
         let listed = roster.priorities(now);
         self.members.keys().any(|member| *member != self.member && !listed.contains_key(member))

@@ -121,8 +121,6 @@ pub(crate) enum ReadStart {
 pub(crate) struct PendingRead {
     /// The position of this candidacy's status update in the batched request to the voters.
     index: usize,
-    /// Which candidates the status update notifies through Pub/Sub, if any.
-    notified: Option<Audience>,
 }
 
 /// A read that waits for the voters beyond the quorum. [`Steering::end_read`] consumes it.
@@ -265,11 +263,6 @@ impl Steering {
             || self.entries.any_matches_topics(notified_topics)
     }
 
-    /// Whether another candidate may run Quorate 0.2.0 or earlier.
-    pub(crate) fn has_legacy_peer(&self) -> bool {
-        self.view.roster.may_have_legacy_peer()
-    }
-
     /// Whether another candidate is running for the same elections.
     pub(crate) fn has_rival(&self) -> bool {
         self.view.roster.present(clock::now().at).any(|other| other.id != self.local.candidate.id)
@@ -284,7 +277,7 @@ impl Steering {
 
     /// The narrowest Pub/Sub channel on which a notification reaches all other candidates.
     pub(crate) fn audience(&self) -> Audience {
-        if self.is_election_set() || self.has_legacy_peer() { Audience::Prefix } else { Audience::Election }
+        if self.is_election_set() { Audience::Prefix } else { Audience::Election }
     }
 
     /// Updates the status that this candidate shares with the others. Returns whether it has changed.
@@ -330,11 +323,8 @@ impl Steering {
             rebalancer.rebalance(&mut self.entries, roster, me.priority, now);
         }
 
-        // A member of the set that is missing from the list of candidates may run Quorate 0.1.0-pre2. That
-        // version caches its reads for half an interval, so it needs that much longer to notice a pause.
         let has_unlisted_members =
             self.rebalancer.as_ref().is_some_and(|rebalancer| rebalancer.has_unlisted_members(roster, now));
-        let slower = if has_unlisted_members { interval(ttl) / 2 } else { Duration::ZERO };
 
         let rollout = self.work.as_ref().map(|work| work.rollout());
         let inputs = DecisionInputs {
@@ -354,7 +344,7 @@ impl Steering {
                 first_read_timeout(self.voter_timeout())
             },
             has_unlisted_members,
-            max_propagation: max_propagation_time(ttl, self.voter_timeout()) + slower,
+            max_propagation: max_propagation_time(ttl, self.voter_timeout()),
             yields_to_proven_revision: rollout.is_some_and(Rollout::yields_to_proven_revision),
             keeps_trial_leadership: rollout.is_some_and(|rollout| rollout.keeps_trial_leadership(now)),
         };
@@ -456,7 +446,7 @@ impl Steering {
                 ..announcement
             });
         }
-        ReadStart::Announced(PendingRead { index, notified })
+        ReadStart::Announced(PendingRead { index })
     }
 
     /// Decides from the responses of a quorum, so that silent voters cause no delay. For a set, the returned
@@ -488,7 +478,7 @@ impl Steering {
     /// Decides from the responses of all voters. Returns the operator requests to write.
     pub(crate) fn end_read(
         &mut self,
-        ReadAfterQuorum { pending: PendingRead { index, notified }, members }: ReadAfterQuorum,
+        ReadAfterQuorum { pending: PendingRead { index }, members }: ReadAfterQuorum,
         read: &NotesRead,
         requests: &KnownRequests,
         log: &mut ChangeLog,
@@ -507,21 +497,12 @@ impl Steering {
         self.view.end_read();
         self.clusters.report(election, &self.local.candidate, &self.view.roster, &self.entries, now.at);
 
-        // Repeat the notification on the key prefix's channel, because Quorate up to 0.2.0 ignores it on the
-        // election's channel.
-        self.pending_actions.must_notify_peers |=
-            notified == Some(Audience::Election) && self.has_legacy_peer();
         self.view.log_refusal(read, index, election, log);
 
         self.decide(requests, now.at, log);
         let mut notes = Vec::new();
         if !self.view.awaits_roster() {
-            let mut finished = self.entries.finished_switchovers(requests, read.has_quorum);
-            if self.has_legacy_peer() {
-                // A leader that runs Quorate 0.2.0 cannot see switchovers in the election's own key, so end
-                // them on its behalf.
-                finished.extend(self.entries.superseded_switchovers(requests, now.at));
-            }
+            let finished = self.entries.finished_switchovers(requests, read.has_quorum);
             notes.extend(finished.iter().map(|election| requests.all().switchover_tombstone(now, election)));
         }
 

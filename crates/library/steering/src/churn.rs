@@ -28,8 +28,8 @@ const LOOP_STOPS: usize = 9;
 /// leaders.
 const USUAL_HOSTS: usize = 3;
 const RESTART_WINDOW: Duration = Duration::from_mins(15);
-/// A shorter time without a leader implies a release. Only entries of Quorate 0.4.0 and earlier do not say so
-/// themselves.
+/// A shorter time without a leader implies a release. Entries that Quorate 0.4.0 and earlier stored do not say
+/// so themselves.
 const MIN_EXPIRY_MS: f64 = 1000.0;
 
 /// The end of one leadership.

@@ -124,8 +124,8 @@ pub(crate) fn parse_tenures<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Te
     known.into_values().collect()
 }
 
-/// Orders the copies of one entry. A voter may have missed an update, and Quorate 0.4.0 drops the fields that
-/// it does not know when it repairs a voter. A stop that seemed to belong to a rollout may turn out not to,
+/// Orders the copies of one entry. A voter may have missed an update, and a copy that Quorate 0.4.0 stored
+/// may lack the details. A stop that seemed to belong to a rollout may turn out not to,
 /// but not the reverse.
 fn completeness(tenure: &Tenure) -> impl Ord + use<> {
     let has_details = tenure.revision.is_some() || tenure.after_release || tenure.expired_term.is_some();

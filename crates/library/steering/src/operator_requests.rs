@@ -358,7 +358,7 @@ impl OperatorRequests {
     }
 
     /// Like [`Self::switchover_note`], but for the election's own key. Only that election's candidates read
-    /// the key, and only if their Quorate is newer than 0.2.0.
+    /// the key.
     pub(crate) fn per_election_switchover_note(
         &self,
         now: Now,

@@ -229,17 +229,4 @@ impl SteeringEntries {
         let finished = entries.filter(|(id, entry)| is_finished(&id.election, entry) == Some(true));
         finished.map(|(id, _)| id.election.clone()).collect()
     }
-
-    /// The elections whose switchover is stored in the election's own key, and in which another candidate
-    /// leads a later term.
-    pub(crate) fn superseded_switchovers(&self, known: &KnownRequests, now: Moment) -> Vec<String> {
-        let is_outlived = |election: &str, entry: &SteeringEntry| {
-            known.all().per_election_note(election, now)?;
-            let request = known.all().switchover(election, now)?;
-            Some(request.term < entry.handle.leader(now)?.term && !entry.handle.holds(now))
-        };
-        let entries = self.all.iter().filter(|(id, _)| known.concerns(&id.election));
-        let outlived = entries.filter(|(id, entry)| is_outlived(&id.election, entry) == Some(true));
-        outlived.map(|(id, _)| id.election.clone()).collect()
-    }
 }

@@ -24,9 +24,6 @@ use crate::revision::{RevisionNote, RevisionStatus};
 
 /// What this version of Quorate writes as [`CandidateStatus::notes_version`].
 pub(crate) const NOTES_VERSION: u8 = 1;
-/// The value of [`CandidateStatus::unable`] during a handover. Quorate 0.2.0 compares this text, so it must
-/// stay.
-pub(crate) const HANDING_OVER: &str = "it is handing over";
 
 /// The status that a candidate shares with the others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,8 +41,7 @@ pub struct CandidateStatus {
     /// The candidate's workload or namespace, unless it shares the election with others on purpose.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
-    /// The fingerprint of the candidate's cluster. `None` if unknown, or if the candidate runs Quorate 0.2.0
-    /// or earlier.
+    /// The fingerprint of the candidate's cluster. `None` if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub cluster: Option<Box<ClusterFingerprint>>,
@@ -55,12 +51,10 @@ pub struct CandidateStatus {
     /// Why the candidate could not lead now: a message without a full stop.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unable: Option<String>,
-    /// The candidate is unable to lead only because of a handover. Up to Quorate 0.2.0, only `unable` says
-    /// so.
+    /// The candidate is unable to lead only because of a handover.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_handing_over: bool,
-    /// Whether the candidate held the lease when it wrote this status. `None` with several elections, and up
-    /// to Quorate 0.4.0.
+    /// Whether the candidate held the lease when it wrote this status. `None` with several elections.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) leads: Option<bool>,
     /// The candidate's renewals are late, so it could not keep further elections of its set.
@@ -70,17 +64,16 @@ pub struct CandidateStatus {
     #[serde(default)]
     pub wants_back: bool,
     /// How often the candidate has written its status. After a crash, the last status stays for a while with
-    /// the same count. Always 0 for early versions of Quorate, which do not count.
+    /// the same count.
     #[serde(default)]
     pub heartbeat: u64,
     /// The candidate is configured with `formerVoters`, so it keeps working during a change of voters.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_former_voters: bool,
-    /// The version of the status format. From 1 on, the candidate understands notifications on the channel of
-    /// its election, and reads the history that is stored by election. Up to Quorate 0.2.0 the value is 0.
+    /// The version of the status format. The last release takes slower paths next to a candidate without it.
     #[serde(default)]
     pub notes_version: u8,
-    /// The state of the candidate's work. `None`: it has no command, or runs an earlier version of Quorate.
+    /// The state of the candidate's work. `None`: it has no command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub(crate) work: Option<WorkNote>,
@@ -88,12 +81,12 @@ pub struct CandidateStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub(crate) revision: Option<RevisionNote>,
-    /// The revision and start of the candidate's pod. `None` on hosts, and up to Quorate 0.4.0.
+    /// The revision and start of the candidate's pod. `None` on hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub(crate) pod: Option<PodNote>,
-    /// Elections of a set whose command waits for its backoff here. The list may be incomplete, and is `None`
-    /// up to Quorate 0.5.0. It is separate from `unable`, which applies to all elections of the set.
+    /// Elections of a set whose command waits for its backoff here. The list may be incomplete. It is
+    /// separate from `unable`, which applies to all elections of the set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub(crate) backoffs: Option<Box<[Digest]>>,
@@ -133,9 +126,7 @@ impl CandidateStatus {
 
     /// Whether the candidate could lead now, or as soon as its current handover has ended.
     pub(crate) fn can_lead_now_or_after_handover(&self) -> bool {
-        self.unable
-            .as_deref()
-            .is_none_or(|why| self.is_handing_over || self.notes_version == 0 && why == HANDING_OVER)
+        self.unable.is_none() || self.is_handing_over
     }
 
     /// Serializes the status, dropping the least important fields until it fits the voters' size limit.
@@ -154,17 +145,6 @@ impl CandidateStatus {
             |status| status.revision = None,
         ];
         Note { name: self.id.clone(), text: shorten_to_fit(self, &shorten), left: ttl }
-    }
-
-    /// Whether the candidate reads the pauses in each attempt to be elected, as Quorate does from 0.3.0 on.
-    pub(crate) fn checks_pause_when_elected(&self) -> bool {
-        self.notes_version > 0
-    }
-
-    /// Whether the candidate has updated its status since `heartbeat`. True for versions of Quorate without a
-    /// heartbeat.
-    pub(crate) fn has_responded_since(&self, heartbeat: u64) -> bool {
-        self.heartbeat == 0 || self.heartbeat > heartbeat
     }
 
     /// The empty entry that removes the candidate from the voters' list.
@@ -220,11 +200,6 @@ impl Roster {
     /// Whether there are so many candidates that voters may drop some from their list.
     pub(crate) fn is_full(&self) -> bool {
         self.0.len() >= MAX_NOTES
-    }
-
-    /// Whether a candidate may run Quorate 0.2.0 or earlier.
-    pub(crate) fn may_have_legacy_peer(&self) -> bool {
-        self.is_full() || self.0.iter().any(|(candidate, _)| candidate.notes_version == 0)
     }
 
     /// How often the candidate had written its status when this list was read. `None` if it is not listed.

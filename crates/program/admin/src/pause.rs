@@ -119,8 +119,7 @@ pub enum PauseError {
     /// The pause expired before all leaders had stopped.
     #[error(
         "the pause expired before the work had stopped: {remaining_leaders}. Give a `--for` that is longer \
-         than the work takes to stop. If the leader runs an earlier version, which does not support pauses, \
-         stop it there"
+         than the work takes to stop"
     )]
     Expired {
         /// The elections that still have a leader, and those leaders, as text.
@@ -134,8 +133,8 @@ pub enum PauseError {
     },
     /// The pause is in force, but a leader has not stopped within the time allowed for stopping work.
     #[error(
-        "still led: {remaining_leaders}. The work does not stop, or it is a lock, or the leader runs an earlier version, which does not support pauses: \
-         stop it there. For all others the pause has begun"
+        "still led: {remaining_leaders}. The work does not stop, or it is a lock: stop it there. \
+         For all others the pause has begun"
     )]
     LeaderNotStopped {
         /// The elections that still have a leader, and those leaders, as text.

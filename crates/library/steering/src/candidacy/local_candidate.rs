@@ -234,21 +234,15 @@ mod tests {
     }
 
     #[test]
-    fn handover_is_inferred_from_status_text_only_for_older_versions() {
+    fn candidate_that_hands_over_counts_as_able_until_its_last_note() {
         let started_at = clock::now();
         let handle = single_voter_handle(started_at);
         handle.elected(started_at, 7, started_at.at.plus(TTL), ElectionReason::Vacant);
         let _ = handle.for_work().seal_past_soft_deadline(Now { at: started_at.at.plus(TTL), ..started_at });
         let mut own = LocalCandidate::new(1, Preference::default(), handle.candidate_info(), TTL);
         own.refresh(&entries(&handle), false, false, started_at.at);
-        assert_eq!(own.candidate.unable.as_deref(), Some("it is handing over"), "0.2.0 compares it");
-        assert!(
-            CandidateStatus { unable: Some("reworded".to_owned()), ..own.candidate.clone() }
-                .can_lead_now_or_after_handover()
-        );
-        let text_only = CandidateStatus { is_handing_over: false, ..own.candidate.clone() };
-        assert!(!text_only.can_lead_now_or_after_handover());
-        assert!(CandidateStatus { notes_version: 0, ..text_only }.can_lead_now_or_after_handover());
+        assert_eq!(own.candidate.unable.as_deref(), Some("it is handing over"));
+        assert!(own.candidate.can_lead_now_or_after_handover());
         own.last_note(TTL);
         assert!(!own.candidate.can_lead_now_or_after_handover());
     }

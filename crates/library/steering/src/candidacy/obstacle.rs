@@ -4,7 +4,6 @@ use quorate_proto::Moment;
 use quorate_runtime::{CooldownCause, InertReason, Phase};
 
 use crate::placement::SteeringEntry;
-use crate::roster::HANDING_OVER;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Obstacle {
@@ -64,7 +63,7 @@ impl Obstacle {
             Self::Preparing => "its --demote is still running",
             Self::WorkerUnhealthy => "its worker is not healthy",
             Self::Ending => "it is being stopped",
-            Self::HandingOver => HANDING_OVER,
+            Self::HandingOver => "it is handing over",
             Self::NotCampaigning => "its program does not campaign now",
             Self::CommandEnded => {
                 "its command has ended there, and is not started again yet; see `exec --on-exit restart`"

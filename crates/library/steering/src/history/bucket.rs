@@ -13,7 +13,8 @@ pub(crate) enum Bucket {
     SingleElections,
     /// The history of one group of single elections, for commands that read the whole history.
     SingleElectionGroup(u8),
-    /// The one list in which Quorate up to 0.2.0 keeps the history of all single elections.
+    /// The one list in which Quorate up to 0.2.0 stored the history of all single elections. It is only read,
+    /// and copied to new voters.
     Legacy,
     /// One of [`SET_BUCKETS`] lists for the elections of sets, chosen by a hash of the name. A few requests
     /// can write thousands of elections, without evicting the history of single elections.

@@ -106,7 +106,7 @@ pub async fn replicate(note_store: &NoteStore) {
 }
 
 /// The history entries about these elections in the buckets other than `own`. Which bucket a process writes
-/// depends on its Quorate version, and on how many campaigns it has. `None` if no quorum responds.
+/// depends on how many campaigns it has. `None` if no quorum responds.
 pub(crate) async fn read_other_buckets(
     note_store: &NoteStore,
     own: Bucket,

@@ -46,8 +46,6 @@ pub(crate) enum RecorderEvent {
     Members(usize),
     /// A new list of candidates, of which some run in pods.
     Pods(Roster),
-    /// A single election has a candidate with Quorate 0.2.0 or earlier, which reads only [`Bucket::Legacy`].
-    LegacyPeer,
     /// A candidacy has ended while other candidates are running, so an election may follow at once.
     SuccessorExpected,
     Left(Bucket, SteeringHandle),
@@ -211,9 +209,6 @@ impl Buckets {
                 if self.pods.learn(roster.present(now.at), wall) || is_due {
                     self.all.values_mut().for_each(|bucket| bucket.churn_trackers.on_pods());
                 }
-            }
-            RecorderEvent::LegacyPeer => {
-                self.all.entry(Bucket::SingleElections).or_default().record_legacy_peer();
             }
             RecorderEvent::SuccessorExpected => self.expects_successor = true,
             RecorderEvent::Left(bucket, handle) => self.all.entry(bucket).or_default().remove(&handle),

@@ -253,9 +253,8 @@ impl Decision<'_> {
         *self.responsive.get_or_insert_with(|| {
             let before = self.roster_at_failback.get_or_insert_default();
             before.add_newcomers(self.inputs.roster);
-            let has_responded = |peer: &CandidateStatus| {
-                before.heartbeat(peer).is_some_and(|before| peer.has_responded_since(before))
-            };
+            let has_responded =
+                |peer: &CandidateStatus| before.heartbeat(peer).is_some_and(|before| peer.heartbeat > before);
             ResponsivePeers {
                 has_higher_priority: self.contenders.preferred().any(has_responded),
                 wants_back: self.contenders.requesting_failback().any(has_responded),

@@ -32,8 +32,8 @@ impl RequestPropagationWait {
     }
 
     /// How long the wait for the other candidates took; `None` until it is over. No work may begin during a
-    /// pause, so the wait for a pause lasts until each candidate has read it, or is sure to read it before it
-    /// leads. A full list may hide older candidates, so then all that it shows have to respond.
+    /// pause, and each candidate reads the pauses before it leads. A full list may hide candidates, so then all
+    /// that it shows have to respond.
     pub(crate) fn took(&self, reason: HandoverReason, inputs: &DecisionInputs<'_>) -> Option<Duration> {
         let DecisionInputs { now, me, roster, has_unlisted_members, max_propagation, .. } = *inputs;
         let waited = now.observer_elapsed(self.begun);
@@ -41,12 +41,10 @@ impl RequestPropagationWait {
             return (waited >= MIN_PROPAGATION).then_some(waited);
         }
         let all_obey = |before: &Roster| {
-            let obeys = |peer: &CandidateStatus| {
-                peer.id == me.id
-                    || peer.checks_pause_when_elected() && !roster.is_full()
-                    || before.heartbeat(peer).is_none_or(|before| peer.has_responded_since(before))
+            let has_responded = |peer: &CandidateStatus| {
+                peer.id == me.id || before.heartbeat(peer).is_none_or(|before| peer.heartbeat > before)
             };
-            roster.present(now).all(obeys)
+            !roster.is_full() || roster.present(now).all(has_responded)
         };
         let is_over = self.took.get().is_some()
             || waited >= max_propagation

@@ -1,7 +1,7 @@
 //! Trial reports: where an unproven revision was tried last, and why the trial failed.
 //!
-//! Quorate 0.2.0 cannot parse trial counts (the ledger) with extra fields, so reports are published and saved
-//! separately. Every candidate passes them on, so that a trial's result outlives the broken pod. A lost
+//! Reports are published and saved apart from the trial counts (the ledger), because a note that is too long
+//! drops them. Every candidate passes them on, so that a trial's result outlives the broken pod. A lost
 //! report never allows a further trial.
 
 use std::cmp::Reverse;

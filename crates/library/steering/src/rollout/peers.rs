@@ -17,8 +17,8 @@ pub(super) struct PodOwner {
     pub(super) workload: Digest,
     pub(super) revision: Digest,
     cluster: Option<String>,
-    /// The cluster's fingerprint at the last step. Kept out of `workload`, which must match the digest that
-    /// earlier versions of Quorate compute.
+    /// The cluster's fingerprint at the last step. Kept out of `workload`, which is stored, and must stay the same
+    /// when the fingerprint changes.
     pub(super) cluster_mark: Option<Box<ClusterFingerprint>>,
     namespace: Option<String>,
     /// What the names of the workload's pods begin with.
@@ -92,7 +92,7 @@ pub(super) struct Peers<'a> {
 }
 
 impl Peers<'_> {
-    /// Classifies `candidate`. If it publishes no revision, as with old versions of Quorate, only its pod
+    /// Classifies `candidate`. If it publishes no revision, as when its trials are off, only its pod
     /// name shows its workload.
     pub(super) fn relation(self, candidate: &CandidateStatus) -> Relation {
         match self.pod_owner.revision_of(candidate) {

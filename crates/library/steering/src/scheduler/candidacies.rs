@@ -194,9 +194,6 @@ impl Candidacies {
         }
         entry.read = ReadState::Idle(uptime(now));
         entry.last_checked_at = uptime(now);
-        if entry.is_in_single_elections_bucket && entry.steering.has_legacy_peer() {
-            self.recorder.record(RecorderEvent::LegacyPeer);
-        }
         if let Some(roster) = entry.steering.pods(now) {
             self.recorder.record(RecorderEvent::Pods(roster));
         }

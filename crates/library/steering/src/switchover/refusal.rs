@@ -32,7 +32,7 @@ pub enum SwitchoverError {
     LeadsAlready(String),
     /// The leader does not read switchovers.
     #[error(
-        "the leader {0} does not support a switchover: it runs an earlier version, names another set of elections, or is a lock; ask it to resign, by `quorate resign` on its host"
+        "the leader {0} does not support a switchover: it names another set of elections, or is a lock; ask it to resign, by `quorate resign` on its host"
     )]
     UnsupportedByLeader(String),
     /// No candidate has this name.

@@ -102,8 +102,7 @@ impl MatchingCandidates {
     fn update(&mut self, listed: &[&CandidateStatus], latest: &[&CandidateStatus]) {
         let earlier = std::mem::take(self).responding;
         for &before in listed {
-            let is_newer =
-                |one: &&CandidateStatus| one.id == before.id && one.has_responded_since(before.heartbeat);
+            let is_newer = |one: &&CandidateStatus| one.id == before.id && one.heartbeat > before.heartbeat;
             match latest.iter().copied().chain(&earlier).find(is_newer) {
                 Some(status) => self.responding.push(status.clone()),
                 None => self.silent.push(before.clone()),
@@ -164,6 +163,10 @@ mod tests {
         assert!(choose("a", Vec::new()).ends_with(NO_RESPONSE_REASON));
         assert_eq!(choose("b", vec![status(Some(true))]), "b leads already");
         assert_eq!(choose("b", vec![status(Some(false))]), "b");
-        assert_eq!(choose("b", vec![status(None)]), several, "0.4.0 does not say whether it leads");
+        assert_eq!(
+            choose("b", vec![status(None)]),
+            several,
+            "a status of a set does not say whether it leads"
+        );
     }
 }

@@ -94,7 +94,6 @@ struct LeaderFixture {
     is_roster_current: bool,
     has_unlisted_members: bool,
     others: usize,
-    notes_version: u8,
 }
 
 impl LeaderFixture {
@@ -116,7 +115,6 @@ impl LeaderFixture {
             is_roster_current: true,
             has_unlisted_members: false,
             others: 1,
-            notes_version: 0,
         }
     }
 
@@ -127,11 +125,9 @@ impl LeaderFixture {
     /// Decides at this time, when the other candidate has written so many notes.
     fn hands_over(&mut self, time: u32, heartbeat: u64) -> bool {
         let now = self.elected.at.plus(MIN_PROPAGATION * time);
-        let notes_version = self.notes_version;
         let other = |number| CandidateStatus {
             id: format!("other-{number}"),
             heartbeat,
-            notes_version,
             ..CandidateStatus::default()
         };
         let mut roster = Roster::default();
@@ -160,7 +156,7 @@ impl LeaderFixture {
 
 #[test]
 fn status_written_before_pause_is_not_acknowledgement() {
-    let mut leader = LeaderFixture::new();
+    let mut leader = LeaderFixture { others: quorate_redis::MAX_NOTES, ..LeaderFixture::new() };
     let to = "other-0".to_owned();
     let switchover = Switchover { identity: to.clone(), to, term: TERM, by: "bob".to_owned(), cause: None };
     leader.learn(OperatorRequests::default().switchover_note(leader.elected, "orders", &switchover, TTL));
@@ -195,14 +191,12 @@ fn resume_fails_if_newer_pause_exists() {
 }
 
 #[test]
-fn pause_waits_for_unresponsive_candidate_only_if_version_may_be_old() {
-    let recent = || LeaderFixture { notes_version: 1, ..LeaderFixture::new() };
+fn pause_waits_for_unresponsive_candidate_only_if_list_may_be_incomplete() {
     for (case, mut leader, waits) in [
-        ("recent version", recent(), false),
-        ("old version", LeaderFixture::new(), true),
-        ("unlisted member", LeaderFixture { has_unlisted_members: true, ..recent() }, true),
-        ("unread roster", LeaderFixture { is_roster_current: false, ..recent() }, true),
-        ("full roster", LeaderFixture { others: quorate_redis::MAX_NOTES, ..recent() }, true),
+        ("complete list", LeaderFixture::new(), false),
+        ("unlisted member", LeaderFixture { has_unlisted_members: true, ..LeaderFixture::new() }, true),
+        ("unread roster", LeaderFixture { is_roster_current: false, ..LeaderFixture::new() }, true),
+        ("full roster", LeaderFixture { others: quorate_redis::MAX_NOTES, ..LeaderFixture::new() }, true),
     ] {
         leader.learn(pause(leader.elected));
         assert!(!leader.hands_over(0, 1), "{case}");

@@ -17,8 +17,8 @@ use crate::voters::POLL_BATCH_SIZE;
 use crate::wording::{abbreviate_names, leader_with_term};
 
 /// How many times the held elections are listed. A second listing follows once all elections of the first are
-/// free: a candidate of an earlier Quorate version may have won a free election, as may any candidate while a
-/// voter has lost the pause. Locks ignore pauses, so further listings might never be empty.
+/// free: a candidate may have won a free election while a voter had lost the pause.
+/// Locks ignore pauses, so further listings might never be empty.
 const MAX_LISTINGS: usize = 2;
 
 /// The elections that a pause waits for: the slots of one name, or all held elections of the key prefix.

@@ -9,11 +9,6 @@ const REQUESTS_KEY: &str = "quorate:memory:notes:wishes";
 const SWITCHOVER_KEY: &str = "quorate:{orders}:notes:switchover";
 const CHANNEL_OF_PREFIX: &str = "quorate:{}:hint";
 
-fn list_legacy_candidate(world: &World) {
-    let list = r#"[["1","{\"identity\":\"earlier\"}",9999999999999]]"#;
-    world.redis(0, &["SET", "quorate:{orders}:notes:candidates", list]);
-}
-
 async fn start_bystander(world: &Arc<World>) {
     world.start(BYSTANDER_HOST, async |process| {
         let mut election = Election::builder("other").start(&connect(&process)).unwrap();
@@ -63,23 +58,17 @@ fn candidate_ignores_notifications_for_other_elections() {
 }
 
 #[test]
-fn rollout_notifies_all_elections_only_if_old_version_candidate_exists() {
-    for has_earlier in [false, true] {
-        run(async |world| {
-            let mut deployment = install_deployment(world, 1, Strategy::Default).await;
-            if has_earlier {
-                list_legacy_candidate(world);
-            }
-            let hint = world
-                .network
-                .next_request(Links::ALL, &format!("{CHANNEL_OF_PREFIX}\r\n$12\r\nnotes orders"));
-            deployment.roll_out(GOOD);
-            deployment.run(2 * TTL).await;
-            assert!(deployment.is_rolled_out());
-            assert_eq!(timeout(MS, hint).await.is_ok(), has_earlier);
-            assert_eq!(world.redis(0, &["GET", REQUESTS_KEY]).contains("switchover orders"), has_earlier);
-        });
-    }
+fn rollout_does_not_notify_other_elections() {
+    run(async |world| {
+        let mut deployment = install_deployment(world, 1, Strategy::Default).await;
+        let hint =
+            world.network.next_request(Links::ALL, &format!("{CHANNEL_OF_PREFIX}\r\n$12\r\nnotes orders"));
+        deployment.roll_out(GOOD);
+        deployment.run(2 * TTL).await;
+        assert!(deployment.is_rolled_out());
+        assert!(timeout(MS, hint).await.is_err());
+        assert!(!world.redis(0, &["GET", REQUESTS_KEY]).contains("switchover orders"));
+    });
 }
 
 #[test]
@@ -177,23 +166,5 @@ fn candidate_does_not_restore_switchover_request_of_other_election() {
         sleep(SECOND).await;
         let stored = world.redis(0, &["GET", REQUESTS_KEY]);
         assert!(stored.contains("switchover other") && !stored.contains("switchover orders"), "{stored}");
-    });
-}
-
-/// A lock stands for the leader of version 0.2.0: neither reads that key.
-#[test]
-fn standby_cancels_switchover_invisible_to_legacy_leader() {
-    run_program_on_joined_voters(async |process| {
-        let world = &process.world;
-        let _lock = connect(&process).lock("orders").take().await.unwrap();
-        let request = r#"{"number":1,"wish":{"to":"2","identity":"a","term":7,"by":"a"},"apart":true}"#;
-        world.redis(
-            0,
-            &["SET", SWITCHOVER_KEY, &format!(r#"[["switchover orders",{request:?},1800009000000]]"#)],
-        );
-        list_legacy_candidate(world);
-        candidate(world, 1);
-        sleep(2 * TTL).await;
-        assert!(world.redis(0, &["GET", SWITCHOVER_KEY]).contains("null"));
     });
 }

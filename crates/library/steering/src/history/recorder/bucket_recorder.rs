@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures_util::future::{OptionFuture, join};
 use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 use quorate_redis::{MAX_NOTES, Note, Scope, Selection};
@@ -21,7 +20,7 @@ use crate::notes::election_of;
 use crate::notes::store::{NoteStore, Responses};
 
 /// How often a candidate rereads the history while a leader's entry is missing. A busy leader writes late,
-/// and a leader that has crashed or runs an old Quorate never writes. Each wait is one [`READ_DELAY`] longer
+/// and a leader that has crashed never writes. Each wait is one [`READ_DELAY`] longer
 /// than the last.
 const MAX_REREADS: u32 = 6;
 /// Like `MAX_REREADS`, but for the history of sets. Lower, because among so many elections some crashed
@@ -57,9 +56,6 @@ pub(super) struct BucketRecorder {
     other_bucket_notes: Vec<Note>,
     /// The single elections whose history has not been looked up in other buckets yet.
     pending_lookups: BTreeSet<String>,
-    /// Another candidate runs Quorate 0.2.0 or earlier. Leaders then also write [`Bucket::Legacy`], which
-    /// that candidate would otherwise keep rereading.
-    has_legacy_peer: bool,
     /// How often the history has been read since the last election event.
     reads_since_event: u32,
     pub(super) due: Option<Moment>,
@@ -95,13 +91,6 @@ impl BucketRecorder {
             self.known.retain(|note| election_of(note) != Some(election));
             // Forget the election's open leaderships: if its task was dropped, no event has ended them.
             self.own_tenures.retain(|(led, _), _| led != election);
-        }
-    }
-
-    pub(super) fn record_legacy_peer(&mut self) {
-        if !std::mem::replace(&mut self.has_legacy_peer, true) {
-            self.own_tenures.clone().into_values().for_each(|tenure| self.queue(tenure));
-            self.schedule_sync();
         }
     }
 
@@ -278,16 +267,13 @@ impl BucketRecorder {
     /// Writes the pending history entries, and returns the stored entries of each voter that responds.
     async fn exchange(&self, note_store: &NoteStore, bucket: Bucket, grace: Duration) -> Responses {
         let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
-        if bucket != Bucket::SingleElections {
-            return note_store
-                .exchange_within(|scope| bucket.key(scope, &Selection::All), &notes, grace)
-                .await;
-        }
-        let names = self.elections.keys().cloned().collect();
-        let own = &Selection::Elections { names, latest: self.tenures_per_election(bucket) };
-        let write = |to: Bucket| note_store.exchange_within(move |scope| to.key(scope, own), &notes, grace);
-        let for_rival = (self.has_legacy_peer && !notes.is_empty()).then(|| write(Bucket::Legacy));
-        join(write(bucket), OptionFuture::from(for_rival)).await.0
+        let selection = if bucket == Bucket::SingleElections {
+            let names = self.elections.keys().cloned().collect();
+            Selection::Elections { names, latest: self.tenures_per_election(bucket) }
+        } else {
+            Selection::All
+        };
+        note_store.exchange_within(|scope| bucket.key(scope, &selection), &notes, grace).await
     }
 
     /// Forgets evicted history entries, and cancels lookups in other buckets that are no longer needed.
@@ -309,9 +295,6 @@ impl BucketRecorder {
         self.known.retain(has_room);
         self.other_bucket_notes.retain(has_room);
 
-        if self.has_legacy_peer {
-            return;
-        }
         self.other_bucket_notes.retain(|note| !stored.contains(&note.name));
         // An entry by another leader proves that the election's older history has been copied to this bucket.
         let own = self.own_tenures.values().map(Tenure::note).chain(written.iter().cloned());
@@ -332,8 +315,8 @@ impl BucketRecorder {
         };
         let mut other_bucket_notes = latest_of(read, &self.other_bucket_notes);
         if bucket == Bucket::SingleElections {
-            // Include the entries from other buckets in future repairs. An older Quorate may have written
-            // them, and no other process would restore them.
+            // Include the entries from other buckets in future repairs. Their writer may be gone, and no
+            // other process would restore them.
             self.known = latest_of(&self.known, &other_bucket_notes);
             other_bucket_notes.retain(|note| self.known.iter().any(|known| known.name == note.name));
         }

@@ -31,7 +31,7 @@ const ELECTION: &str = "billing";
 pub(super) struct Options {
     pub(super) trials: u32,
     pub(super) trial_timeout: TrialTimeout,
-    /// Pods of version 0.2.0 do not.
+    /// A status that is too long drops the start time.
     pub(super) publishes_start: bool,
 }
 
