@@ -73,7 +73,7 @@ pub struct Host {
     pub clock: ClockId,
     /// Its processes cannot read that id, and each takes one of its own.
     pub has_private_clock: bool,
-    /// The host's requests carry no clock readings, like those of version 0.1.0-pre2.
+    /// The host's requests carry no clock readings.
     pub sends_no_clocks: bool,
     /// Its machine is suspended, and starts no process before this.
     pub asleep_until_ns: u64,

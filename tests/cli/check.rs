@@ -12,7 +12,7 @@ use quorate_local_redis::{LocalServer, RestartData, ServerOptions};
 use quorate_testkit::candidate::{Launch, VOTER_NAMES, Voters, eventually};
 use quorate_testkit::mock::{Mock, default_redis_reply};
 use quorate_testkit::process::quorate;
-use quorate_testkit::{ACL_RULES, LEGACY_ACL_RULES, Version, back_up, start};
+use quorate_testkit::{ACL_RULES, MINIMAL_ACL_RULES, Version, back_up, start};
 use serde_json::Value;
 
 const TTL: Duration = Duration::from_secs(10);
@@ -95,7 +95,7 @@ impl ThreeVoters {
 #[ignore = "needs other versions of the server"]
 fn strict_check_passes_on_new_voters_without_writing() {
     let fixture = ThreeVoters::with(|version| {
-        version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}"))
+        version.options().line(format!("user quorate on >secret {MINIMAL_ACL_RULES}"))
     });
     let mut urls = fixture.urls.clone();
     urls[0] = urls[0].replace("://", "://quorate:secret@");
@@ -281,9 +281,9 @@ fn voter_data_age_is_checked_against_configured_ttl() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn check_finds_format_1_leader_without_scan_permission() {
+fn check_finds_format_1_records_without_scan_permission() {
     let fixture = ThreeVoters::with(|version| {
-        version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}"))
+        version.options().line(format!("user quorate on >secret {MINIMAL_ACL_RULES}"))
     });
     let mut urls = fixture.urls.clone();
     urls[0] = urls[0].replace("://", "://quorate:secret@");
@@ -295,31 +295,17 @@ fn check_finds_format_1_leader_without_scan_permission() {
         server.command(&["SET", &lease, "quorate:00000000000000000000000000000001", "PX", "600000"]).unwrap();
     };
     lead(&fixture.servers[0], "orders");
-
-    // A later program runs other elections of the prefix, and keeps one record of format 1 with a note in the
-    // memory.
     lead(&fixture.servers[1], "billing");
-    lead(&fixture.servers[2], "billing");
-    fixture.servers[1].command(&["HSET", MEMORY, ":floor", "7"]).unwrap();
-    fixture.servers[2].command(&["HSET", MEMORY, ":floor", "7", "=billing", "9 0 7 20000 - "]).unwrap();
 
-    let (report, code) = json(&urls, &[]);
+    let (report, _) = json(&urls, &[]);
     assert_finding(
         &report,
         "a",
         "format",
-        "failure",
-        "(version 0.1.0-pre1) holds orders | stop all such programs before",
-    );
-    assert_finding(&report, "b", "format", "failure", "holds billing");
-    assert_finding(
-        &report,
-        "c",
-        "format",
         "note",
-        "billing | no action is needed if no program of version 0.1.0-pre1 runs",
+        "records of format 1 are left of orders | start a candidate",
     );
-    assert_eq!(code, Some(1));
+    assert_finding(&report, "b", "format", "note", "left of billing");
 }
 
 #[test]
@@ -486,7 +472,7 @@ fn check_finds_server_out_of_memory() {
 #[ignore = "needs other versions of the server"]
 fn summary_counts_merged_findings_once() {
     let fixture = ThreeVoters::with(|version| {
-        version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}"))
+        version.options().line(format!("user quorate on >secret {MINIMAL_ACL_RULES}"))
     });
     for server in &fixture.servers[..2] {
         server.command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();

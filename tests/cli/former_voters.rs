@@ -236,5 +236,5 @@ fn reset_after_voter_change_needs_only_new_list() {
     assert_eq!((code, servers.count_with_data()), (Some(0), 2), "{printed}");
     let next = servers.candidate("next", NEW);
     eventually("it leads", || next.holds(3));
-    assert_eq!(memory_field(&servers.0.servers[2], ":voters"), "1 c,d,e", "as earlier versions need it");
+    assert_eq!(memory_field(&servers.0.servers[2], ":voters"), "1 c,d,e");
 }

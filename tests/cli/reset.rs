@@ -12,7 +12,7 @@ use quorate_testkit::candidate::{
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::leader_sampler::LeaderSampler;
 use quorate_testkit::process::quorate;
-use quorate_testkit::{ACL_RULES, LEGACY_ACL_RULES, TEST_TIMEOUT, Version};
+use quorate_testkit::{ACL_RULES, MINIMAL_ACL_RULES, TEST_TIMEOUT, Version};
 
 const TTL: Duration = Duration::from_secs(1);
 /// For a leader that must not lapse, and for a watch that a change will end.
@@ -21,7 +21,7 @@ const MEMORY: &str = "quorate:memory";
 
 /// The user may not count subscribers, so a reset can find candidates only by watching for writes.
 fn voters_with_restricted_user(count: usize) -> Voters {
-    let options = || Version::Redis70.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}"));
+    let options = || Version::Redis70.options().line(format!("user quorate on >secret {MINIMAL_ACL_RULES}"));
     Voters { servers: (0..count).map(|_| quorate_testkit::start(options())).collect() }
 }
 
@@ -200,7 +200,7 @@ fn leader_of_other_election_blocks_reset() {
     );
     assert_eq!(code, Some(1));
     // Where that cannot be seen, the record is.
-    let rights = LEGACY_ACL_RULES.replace("+hget", "+hget +hscan +scan");
+    let rights = MINIMAL_ACL_RULES.replace("+hget", "+hget +hscan +scan");
     for server in &voters.servers {
         let user = ["ACL", "SETUSER", "quorate", "on", ">secret"];
         server.command(&[&user[..], &rights.split(' ').collect::<Vec<_>>()].concat()).unwrap();

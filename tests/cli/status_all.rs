@@ -6,7 +6,7 @@ use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::lease_client::Client;
 use quorate_testkit::process::quorate;
-use quorate_testkit::{ACL_RULES, Cluster, LEGACY_ACL_RULES, Version, start};
+use quorate_testkit::{ACL_RULES, Cluster, MINIMAL_ACL_RULES, Version, start};
 use serde_json::{Value, json};
 
 const TTL: Duration = Duration::from_secs(20);
@@ -198,7 +198,7 @@ fn large_listing_needs_few_requests_and_no_keys_command() {
 
 #[test]
 fn missing_hscan_permission_is_reported() {
-    let (code, table) = ListingFixture::with_rights(LEGACY_ACL_RULES).output(&["status", "--all"]);
+    let (code, table) = ListingFixture::with_rights(MINIMAL_ACL_RULES).output(&["status", "--all"]);
     assert!(code == Some(69) && table.contains("give the user +hscan"), "{table}");
 }
 

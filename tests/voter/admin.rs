@@ -5,7 +5,7 @@ use quorate_proto::{Ballot, Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Inspection, Removal, Scope, Survey, SurveyedKey, Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
 use quorate_testkit::{
-    ACL_RULES, HOLDER_JSON, LEGACY_ACL_RULES, NAMES, TEST_TIMEOUT, TTL, Version, VoterFixture, settings,
+    ACL_RULES, HOLDER_JSON, MINIMAL_ACL_RULES, NAMES, TEST_TIMEOUT, TTL, Version, VoterFixture, settings,
     start,
 };
 
@@ -256,7 +256,7 @@ on_every_server! {
             assert_ne!(rights, ACL_RULES);
             assert_eq!(inspect_with_permissions(version, &rights).await.lacking, [right]);
         }
-        assert!(!inspect_with_permissions(version, LEGACY_ACL_RULES).await.may_clean_up, "a right that programs of format 1 did not need");
+        assert!(!inspect_with_permissions(version, MINIMAL_ACL_RULES).await.may_clean_up);
         assert!(inspect_with_permissions(version, ACL_RULES).await.may_clean_up);
         let deaf = inspect_with_permissions(version, &ACL_RULES.replace("+subscribe ", "")).await;
         assert_eq!((deaf.lacking.len(), deaf.subscription_error.unwrap().kind), (0, VoterErrorKind::NoPerm));

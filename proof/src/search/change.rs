@@ -49,8 +49,7 @@ pub struct Bounds {
     pub has_stale: bool,
     /// Whether a program with only the former list uses the former voters for another name.
     pub has_forgotten: bool,
-    /// Whether candidates with both lists may be of version 0.1.0, which counts the former list alone at
-    /// first.
+    /// Whether candidates with both lists may count the former list alone at first.
     pub has_released: bool,
     /// Whether some candidates know the former list by a higher number, from before all voters lost their
     /// data.

@@ -26,7 +26,7 @@ pub(super) fn event(event: ChangeEvent<'_>, has_named_election: bool) -> String 
             join_names(voters)
         ),
         ChangeEvent::LegacyRecordsUnchecked(voters) => format!(
-            "not checked at {} (needs +scan): records of format 1{other}. That matters only after an upgrade from version 0.1.0-pre1 (docs/operate/upgrading.md)",
+            "not checked at {} (needs +scan): records of format 1{other}. That matters only if the voters have ever stored that format (docs/operate/upgrading.md)",
             join_names(voters)
         ),
         ChangeEvent::OutdatedCandidates(identities) => format!(

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 use quorate_testkit::candidate::{eventually, throughout};
-use quorate_testkit::{ACL_RULES, LEGACY_ACL_RULES};
+use quorate_testkit::{ACL_RULES, MINIMAL_ACL_RULES};
 
 use super::harness::{Servers, TTL, VoterListsFixture, assert_contains_all};
 
@@ -32,7 +32,7 @@ fn dry_run_reports_blockers_and_writes_nothing() {
     let mut servers = Servers::new("abc", "def", 60 * TTL);
     let lists = servers.lists("abc", "def");
     for name in ["a", "b", "c", "d", "e", "f"] {
-        for (user, rights) in [("usual", ACL_RULES), ("modest", LEGACY_ACL_RULES)] {
+        for (user, rights) in [("usual", ACL_RULES), ("modest", MINIMAL_ACL_RULES)] {
             let words =
                 ["ACL", "SETUSER", user, "on", ">secret"].into_iter().chain(rights.split_whitespace());
             servers.get(name).command(&words.collect::<Vec<_>>()).unwrap();

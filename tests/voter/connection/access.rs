@@ -7,7 +7,7 @@ use quorate_redis::{
 };
 use quorate_testkit::on_every_server;
 use quorate_testkit::{
-    ACL_RULES, HOLDER_JSON, LEGACY_ACL_RULES, TEST_TIMEOUT, VoterFixture, eventually, scope, settings, start,
+    ACL_RULES, HOLDER_JSON, MINIMAL_ACL_RULES, TEST_TIMEOUT, VoterFixture, eventually, scope, settings, start,
 };
 use tokio::sync::mpsc;
 
@@ -64,7 +64,7 @@ fn documented_permissions_match_tested_permissions() {
 
 on_every_server! {
     async fn other_database_needs_newly_documented_select_permission(version) {
-        let options = version.options().line(format!("user former on >secret {LEGACY_ACL_RULES}"));
+        let options = version.options().line(format!("user former on >secret {MINIMAL_ACL_RULES}"));
         let server = start(options.line(format!("user quorate on >secret {ACL_RULES}")));
         let of = |user: &str, database| {
             let url = server.url().replace("://", &format!("://{user}:secret@"));

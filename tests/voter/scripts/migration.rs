@@ -8,7 +8,7 @@ use quorate_proto::{
     Ballot, GrantTerm, LeaseKey, MAX_TTL, Operation, RecordLocation, Refusal, Standing, VoterResponse,
 };
 use quorate_redis::Voter;
-use quorate_testkit::{LEGACY_ACL_RULES, TTL, VoterFixture, grant, high_water_at, observation, settings};
+use quorate_testkit::{MINIMAL_ACL_RULES, TTL, VoterFixture, grant, high_water_at, observation, settings};
 use quorate_testkit::{on_every_server, on_real_and_simulated};
 
 const RECORD: &str = "quorate:{orders}:record";
@@ -231,7 +231,7 @@ on_real_and_simulated! {
 
 on_every_server! {
     async fn migration_works_with_legacy_permissions(version) {
-        let mut fixture = VoterFixture::with(version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}")));
+        let mut fixture = VoterFixture::with(version.options().line(format!("user quorate on >secret {MINIMAL_ACL_RULES}")));
         fixture.voter = Voter::new(settings(&fixture.server.url().replace("://", "://quorate:secret@")));
         write_record(&fixture, &[]);
         write_lease(&fixture);

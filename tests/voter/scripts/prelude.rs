@@ -10,7 +10,7 @@ use quorate_proto::{
 };
 use quorate_redis::{Scope, Voter, VoterErrorKind};
 use quorate_testkit::{
-    ACL_RULES, HOLDER_JSON, LEGACY_ACL_RULES, NAMES, TEST_TIMEOUT, TTL, VoterFixture, eventually, grant,
+    ACL_RULES, HOLDER_JSON, MINIMAL_ACL_RULES, NAMES, TEST_TIMEOUT, TTL, VoterFixture, eventually, grant,
     high_water_at, join_as_aged, observation, settings,
 };
 use quorate_testkit::{on_every_server, on_real_and_simulated};
@@ -313,7 +313,7 @@ on_real_and_simulated! {
 
 on_every_server! {
     async fn operations_work_without_hdel_but_leave_released_records(version) {
-        for (rights, left) in [(LEGACY_ACL_RULES, true), (ACL_RULES, false)] {
+        for (rights, left) in [(MINIMAL_ACL_RULES, true), (ACL_RULES, false)] {
             let line = format!("user quorate on >secret {rights}");
             let mut fixture = VoterFixture::with(version.options().line(line));
             fixture.voter = Voter::new(settings(&fixture.server.url().replace("://", "://quorate:secret@")));

@@ -5,7 +5,7 @@ use super::trust::TrustServers;
 
 /// The current version of the format in which a voter stores its data.
 pub const FORMAT: u32 = 2;
-/// The format of the records that Quorate 0.1.0-pre1 writes.
+/// The format of the records that Quorate 0.1.0-pre1 stored.
 pub const FORMAT_1: u32 = 1;
 
 /// The trust mode that a voter's stored `:format` field stands for, or `None` for an unknown format.

@@ -43,8 +43,7 @@ function format_1.read(request)
   return old
 end
 
--- Moves the record into the memory, or keeps its numbers as hints. The program of commit 8712a15 would prefer the old key, so
--- the same script deletes it.
+-- Moves the record into the memory, or keeps its numbers as hints. The same script deletes the old key.
 function format_1.convert(request, old)
   local before, rest = records.stored(request), records.rest_of(request)
   local ttl = old.ttl >= numbers.MIN_TTL and old.ttl or nil

@@ -5,8 +5,8 @@ local voter, numbers, fields, binding, clearing, sharding = ...
 local memory = voter.memory
 local renaming = {}
 
--- A text that changes with each grant, renewal, release and count, and the longest ttl of the held records. Released programs
--- do not remove `:idle`, so only this shows that they use the memory. Returns nil if not all records can be read.
+-- A text that changes with each grant, renewal, release and count, and the longest ttl of the held records. Only polls
+-- remove `:idle`, so this shows all other use of the memory. Returns nil if not all records can be read.
 local function activity()
   local page = redis.pcall('HSCAN', voter.MEMORY, '0', 'MATCH', '=*', 'COUNT', clearing.MAX_FIELDS)
   if page[1] ~= '0' then

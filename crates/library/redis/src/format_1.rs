@@ -1,4 +1,4 @@
-//! Records of format 1, which version 0.1.0-pre1 writes: a hash for each election (protocol.md §7). The other
+//! Records of format 1, which version 0.1.0-pre1 stored: a hash for each election (protocol.md §7). The other
 //! modules call them *old records*. This module represents them in surveys; `format_1.lua` reads and converts
 //! them.
 
@@ -53,14 +53,5 @@ impl Survey {
     #[must_use]
     pub fn has_holder_in_format_1_record(&self, election: &str) -> bool {
         self.old.held.contains(election)
-    }
-
-    /// Whether the election's holder runs Quorate 0.1.0-pre1, which knows only storage format 1. A later
-    /// Quorate is recognized by what it also stores at the voter: a lower bound for terms, and a hash field
-    /// for the election.
-    #[must_use]
-    pub fn holder_supports_only_format_1(&self, election: &str) -> bool {
-        let lacks_field = self.is_complete && !self.has_field_for(election);
-        self.has_holder_in_format_1_record(election) && (!self.has_floor || lacks_field)
     }
 }

@@ -56,8 +56,7 @@ pub struct Inspection {
     pub client_certificate: Option<CertificateValidity>,
 }
 
-/// The permissions for cleaning up the records of unused elections. They are optional, because Quorate
-/// 0.1.0-pre1 did not need them.
+/// The permissions for cleaning up the records of unused elections. A voter also votes without them.
 const CLEANUP_PERMISSIONS: [&str; 2] = ["+hdel", "+hscan"];
 /// The permission to publish release notifications. The scripts also work without it.
 const PUBLISH_PERMISSION: &str = "+publish";

@@ -1,6 +1,5 @@
 //! Handles records of format 1, which version 0.1.0-pre1 wrote: one key per election, outside the hash that
-//! now holds all elections. This version converts such records, and cannot run alongside 0.1.0-pre1
-//! (protocol.md §7).
+//! now holds all elections. A candidate converts such a record (protocol.md §7).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,7 +12,7 @@ use crate::check::examine::ExaminedVoter;
 use crate::check::finding::{Findings, Topic};
 use crate::wording::abbreviate_names;
 
-/// The elections that one voter still stores in format 1 (Quorate 0.1.0-pre1). Each has its own key, which
+/// The elections that one voter still stores in format 1. Each has its own key, which
 /// has to be read in addition to the voter's main hash.
 #[derive(Debug, Default)]
 pub(crate) struct LegacyRecords(BTreeSet<String>);
@@ -36,13 +35,13 @@ pub(crate) fn expected_format(has_elections: bool) -> String {
     if has_elections { FORMAT_1 } else { FORMAT }.to_string()
 }
 
-/// Why the voters cannot be changed, if this voter has a record of format 1. The Quorate version that writes
-/// this format would not notice the change.
+/// Why the voters cannot be changed, if this voter has a record of format 1. A change does not carry over
+/// its term.
 pub(crate) fn obstacle_to_change(voter: &str, scope: &Scope, survey: &Survey) -> Option<String> {
     let election = survey.owners.values().flatten().next()?;
     Some(format!(
-        "{voter} has a record of format 1 of the election {}, and programs of that format would not notice the change. \
-         Upgrade its candidates, which converts the record (docs/operate/upgrading.md); if nobody runs that election any more, \
+        "{voter} has a record of format 1 of the election {}, which the change would leave behind. \
+         Start a candidate of it, which converts the record (docs/operate/upgrading.md); if nobody runs that election any more, \
          delete the key {} at all voters",
         printable(election),
         printable(scope.for_election(election).record_key())
@@ -54,27 +53,13 @@ pub(crate) fn check_records(voter: &ExaminedVoter, electorate: &str, findings: &
     let Some(survey) = voter.survey.as_ref().ok().or(voter.election_only_survey.as_ref()) else { return };
     let ours =
         survey.owners.iter().filter(|(owner, _)| owner.voters.is_empty() || owner.voters == electorate);
-    let elections = ours.flat_map(|(_, elections)| elections).map(String::as_str);
-    let (led, others): (Vec<&str>, Vec<&str>) =
-        elections.partition(|election| survey.holder_supports_only_format_1(election));
-
-    if !led.is_empty() {
-        findings.failure(
-            Topic::Format,
-            format!("a program of record format 1 (version 0.1.0-pre1) holds {}", abbreviate_names(&led)),
-            "this version converts the records, and that program cannot read them afterwards: while it runs there may be two leaders",
-            "stop all such programs before a candidate of this version starts, or upgrade them to 0.1.0-pre2 first \
-             (docs/operate/upgrading.md)",
-        );
-    }
-
-    if !others.is_empty() {
+    let elections: Vec<&str> = ours.flat_map(|(_, elections)| elections).map(String::as_str).collect();
+    if !elections.is_empty() {
         findings.note(
             Topic::Format,
-            format!("records of format 1 are left of {}", abbreviate_names(&others)),
-            "a candidate of this version converts them, and programs of version 0.1.0-pre1 cannot read them afterwards",
-            "no action is needed if no program of version 0.1.0-pre1 runs any more; else stop those first \
-             (docs/operate/upgrading.md)",
+            format!("records of format 1 are left of {}", abbreviate_names(&elections)),
+            "they keep `quorate change-voters` from running",
+            "start a candidate of each, which converts its record (docs/operate/upgrading.md)",
         );
     }
 }

@@ -22,8 +22,7 @@ pub enum PortChoice {
 }
 
 impl PortChoice {
-    /// The prefix of the socket's name. The prefixes differ, because `quorate resign` of earlier releases
-    /// treats every name under `quorate/` as a candidate on a fallback port.
+    /// The prefix of the socket's name. The prefixes differ, so that [`discover_agents`] can tell them apart.
     fn prefix(self) -> &'static str {
         match self {
             Self::Configured => "quorate-configured/",

@@ -97,8 +97,8 @@ async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> Result
     let Some(id) = parse(id) else { return Ok(StatusCode::NO_CONTENT) };
     let ends_min_hold = ends_min_hold(&uri);
     leases.delete(id, ends_min_hold == Some(true)).await;
-    // Refuse an invalid query only while `holdAtLeastMs` keeps the lease. Quorate 0.2.0 ignored all queries,
-    // and its clients must keep working.
+    // Refuse an invalid query only while `holdAtLeastMs` keeps the lease. Otherwise the query makes no
+    // difference, and the lease is gone.
     if ends_min_hold.is_none() && leases.find(id).is_some_and(|held| held.min_hold.is_active()) {
         return Err(Refusal::bad_request(
             "the query must be hold=false or hold=true. The work counts as ended, but the lease is still kept \

@@ -56,8 +56,8 @@ pub const HOLDER_JSON: &str = r#"{"identity":"tester"}"#;
 /// begin with all channels.
 pub const ACL_RULES: &str = "~quorate:* resetchannels &quorate:* +evalsha +script|load +hget +hmget +hset +hdel +hscan +persist \
                           +set +get +del +pttl +pexpire +time +info +publish +subscribe +unsubscribe +ping +hello +select";
-/// The ACL rules that version 0.1.0-pre1 documented. They must keep working.
-pub const LEGACY_ACL_RULES: &str = "~quorate:* resetchannels &quorate:* +eval +evalsha +script|load +hget +hmget +hset \
+/// The rights without which a voter does not vote.
+pub const MINIMAL_ACL_RULES: &str = "~quorate:* resetchannels &quorate:* +eval +evalsha +script|load +hget +hmget +hset \
                                  +hincrby +persist +set +get +del +pttl +pexpire +time +info +publish +subscribe \
                                  +unsubscribe +ping +hello";
 pub const NAMES: [&str; 3] = ["c", "a", "b"];

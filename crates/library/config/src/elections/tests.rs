@@ -121,7 +121,7 @@ fn election_file_messages_mask_passwords() {
     assert!(!refused.contains("hunter2") && !warnings.contains("hunter2"), "{refused} {warnings}");
 }
 
-/// The rule of version 0.1.0-pre2, for texts with small ranges that go up.
+/// A plain implementation, for texts with small ranges that go up.
 fn expanded_by_reference(text: &str) -> Vec<String> {
     let range = text.match_indices('{').find_map(|(start, _)| {
         let (inside, after) = text[start + 1..].split_once('}')?;

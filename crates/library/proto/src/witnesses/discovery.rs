@@ -143,8 +143,8 @@ impl<Id: Clone + Ord> Discovery<Id> {
     /// The primary on which a majority agrees, given the responses to one query so far. Call this after each
     /// response and each failure.
     ///
-    /// A majority of the configured addresses must also report that primary, because older versions of
-    /// Quorate query only those addresses.
+    /// A majority of the configured addresses must also report that primary, because a process that has
+    /// discovered no further Sentinels queries only those.
     pub fn verdict(&mut self, now: Moment, reports: &[SentinelReport<Id>]) -> Option<Primary<Id>> {
         if reports.is_empty() {
             return None;

@@ -7,7 +7,7 @@ use quorate_proto::{
 };
 
 use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
-use super::two_lists::{HUGE_TERM, LEGACY_JOINT_LIST_BEHAVIOUR, list_of};
+use super::two_lists::{FORMER_LIST_ALONE, HUGE_TERM, list_of};
 use super::{assert_only_with_bug, assert_only_without_bug};
 
 /// Candidate 0 leads on voter 0 and is cut off. Candidate 1 stands by and can take voter 1 at any time.
@@ -144,11 +144,7 @@ fn wiped_retired_voter_is_not_reset_while_new_voters_are_unreachable() {
         sim.participants[2].electorate = Some("0>1");
         sim.start_with(
             2,
-            CandidateSettings {
-                voters: list_of("0>1"),
-                planted: LEGACY_JOINT_LIST_BEHAVIOUR,
-                ..sim.settings()
-            },
+            CandidateSettings { voters: list_of("0>1"), planted: FORMER_LIST_ALONE, ..sim.settings() },
         );
         sim.advance(3 * TTL);
         sim.leaders() == [0, 2]

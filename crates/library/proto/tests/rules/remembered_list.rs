@@ -9,7 +9,7 @@ use quorate_proto::{
 
 use super::assert_only_with_bug;
 use super::simulator::{ELECTION, Link, Simulator, TTL};
-use super::two_lists::LEGACY_JOINT_LIST_BEHAVIOUR;
+use super::two_lists::FORMER_LIST_ALONE;
 
 const REMEMBERED: ListVersion = ListVersion { number: 5, stage: ListStage::Former };
 
@@ -22,10 +22,7 @@ fn higher_list_version_cannot_revert_voter_change() {
         sim.set_links(1, [1], Link::Cut);
         sim.participants[1].electorate = Some("0>1");
         let voters = VoterList::new([0].into_iter().collect(), [1].into_iter().collect()).at(REMEMBERED);
-        sim.start_with(
-            1,
-            CandidateSettings { voters, planted: LEGACY_JOINT_LIST_BEHAVIOUR, ..sim.settings() },
-        );
+        sim.start_with(1, CandidateSettings { voters, planted: FORMER_LIST_ALONE, ..sim.settings() });
         sim.advance(3 * TTL);
         sim.leaders() == [0, 1]
     });

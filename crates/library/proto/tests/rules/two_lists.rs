@@ -13,9 +13,8 @@ use super::starting::TestRng;
 
 /// A term that no clock of the simulator reaches: only the voters' data can make the next one larger.
 pub const HUGE_TERM: Term = 1 << 45;
-/// A candidate with both lists of version 0.1.0: it leads by the former list alone until it reads of the
-/// change.
-pub const LEGACY_JOINT_LIST_BEHAVIOUR: Mutation = Mutation::bug(Bug::FormerListAloneAtFirst);
+/// A candidate with both lists that leads by the former list alone until it reads of the change.
+pub const FORMER_LIST_ALONE: Mutation = Mutation::bug(Bug::FormerListAloneAtFirst);
 /// The time between two rounds of the command.
 const PAUSE: Duration = Duration::from_millis(50);
 

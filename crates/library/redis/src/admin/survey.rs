@@ -121,11 +121,6 @@ impl Survey {
         })
     }
 
-    /// Whether the survey has found a record of this election in the hash with the voter's state.
-    pub(crate) fn has_field_for(&self, election: &str) -> bool {
-        self.fingerprint.fields.contains_key(&format!("={election}"))
-    }
-
     /// Adds what the survey script reports about one election.
     pub(super) fn add(&mut self, election: &str, fields: &[String], is_own: bool) {
         let [fingerprint, key, old_record @ ..] = fields else { return };

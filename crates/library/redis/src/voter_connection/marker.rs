@@ -4,7 +4,6 @@
 
 use std::sync::LazyLock;
 
-use futures_util::future::join_all;
 use quorate_proto::{GrantTerm, Instance, Operation, RecordVersion};
 use redis::{ServerErrorKind, Value, cmd};
 
@@ -18,16 +17,6 @@ static MARKER: LazyLock<Script> = LazyLock::new(|| Script {
     with_flags: ScriptTexts::new(MARKER_TEXT),
     plain: ScriptTexts::new(MARKER_TEXT),
 });
-
-/// The hashes of the polling scripts of Quorate 0.1.0-pre1 and 0.1.0-pre2, with and without flags. Those
-/// versions load no marker script, so these scripts show instead that they have used a server. When called
-/// without keys, the scripts fail before they write.
-const LEGACY_SCRIPT_HASHES: [&str; 4] = [
-    "18abb3e5d8b1c370ddfcc0865e92775ac4f500a0",
-    "8408cebff42a4436ddb30d0fea400454daa97bc6",
-    "4f3f131543ef36b96464c4fc81269046fc17c4cf",
-    "5201055f116ce2174ee8fd352352c8637cea6ad5",
-];
 
 /// What must happen before an operation is sent, with regard to the cached script that marks a server as
 /// used.
@@ -83,9 +72,7 @@ impl VoterConnection {
         match MarkerScriptStep::of(operation) {
             MarkerScriptStep::None => {}
             MarkerScriptStep::CheckMarker => {
-                return Ok(!may_be_unused
-                    || self.primary_info.may_have_moved()
-                    || self.has_cached_quorate_script().await?);
+                return Ok(!may_be_unused || self.primary_info.may_have_moved() || self.has_marker().await?);
             }
             MarkerScriptStep::LoadMarker(instance) => {
                 let mut marker_loaded_for = self.marker_loaded_for.lock().await;
@@ -99,14 +86,10 @@ impl VoterConnection {
         Ok(false)
     }
 
-    /// Whether the server has cached the marker script or a script of an early Quorate version, which proves
-    /// earlier use. Tests with `EVALSHA`, because the user may lack permission for `SCRIPT EXISTS`.
-    async fn has_cached_quorate_script(&self) -> Result<bool, VoterError> {
-        let hashes = LEGACY_SCRIPT_HASHES.into_iter().chain([MARKER.plain.of(self.trust).hash.as_str()]);
-        let replies =
-            join_all(hashes.map(|hash| async move { self.send(cmd("EVALSHA").arg(hash).arg(0)).await }))
-                .await;
-        let is_unknown = |reply: &Value| matches!(reply, Value::ServerError(error) if error.kind() == Some(ServerErrorKind::NoScript));
-        replies.into_iter().try_fold(false, |is_known, reply| Ok(is_known || !is_unknown(&reply?)))
+    /// Whether the server has cached the marker script, which proves earlier use. Tests with `EVALSHA`, because
+    /// the user may lack permission for `SCRIPT EXISTS`.
+    async fn has_marker(&self) -> Result<bool, VoterError> {
+        let reply = self.send(cmd("EVALSHA").arg(&MARKER.plain.of(self.trust).hash).arg(0)).await?;
+        Ok(!matches!(reply, Value::ServerError(error) if error.kind() == Some(ServerErrorKind::NoScript)))
     }
 }
