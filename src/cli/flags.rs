@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches, value_parser};
 use quorate_config::keys::{
-    CONFIG_FILE_VARIABLE, ELECTION, FORMER_VOTERS, HARD_FENCE, KEYS, Key, SOCKET, SOCKET_MODE, VOTER_LISTS,
-    VOTERS, environment_name, find,
+    CONFIG_FILE_VARIABLE, ELECTION, FORMER_VOTERS, KEYS, Key, SOCKET, SOCKET_MODE, VOTER_LISTS, VOTERS,
+    environment_name, find,
 };
 use quorate_config::{Flags, LIST_SEPARATOR, NameRequirement, duration};
 use quorate_host::files;
@@ -96,7 +96,7 @@ fn argument_for_key(key: &Key) -> Option<Arg> {
         // Accept a negative duration here, so that the configuration loader reports the error.
         _ => argument.allow_hyphen_values(key.value == "DURATION"),
     };
-    let argument = argument.help(help).hide([HARD_FENCE, SOCKET, SOCKET_MODE].contains(&key.path));
+    let argument = argument.help(help).hide([SOCKET, SOCKET_MODE].contains(&key.path));
     Some(with_variable(argument, &environment_name(key.path)))
 }
 

@@ -345,7 +345,7 @@ fn single_election_options_are_rejected_for_sets() {
         let launch = Launch::new("one", voters.urls(), TTL).flag("--allow-single-voter", "true");
         launch.flag(option, value).election(SHARDS).assert_refused(64)
     };
-    assert!(launch("--hard-fence", "exit").contains("leave it out, or use `exec`"));
+    assert!(launch("--watchdog", "exit").contains("leave it out, or use `exec`"));
     assert!(launch("--election", "shard-{3..0}").contains("must be ascending"));
 }
 

@@ -133,7 +133,6 @@ fn irrelevant_flags_are_hidden_but_accepted() {
     for command in ["run", "exec"] {
         let help = quorate(&[command, "--help"]);
         assert!(of_candidates.iter().all(|flag| stdout_text(&help).contains(flag)), "{command}");
-        assert!(!stdout_text(&help).contains("--hard-fence"), "{command}");
     }
 }
 

@@ -326,7 +326,7 @@ fn command_dies_within_lease_when_all_processes_are_frozen() {
 fn without_watchdog_work_outlives_lease_of_suspended_elector() {
     let fixture = ExecFixture::new(TTL);
     let agent =
-        fixture.exec("one", &["--hard-fence", "none", "--pid-namespace", "never"], &heartbeat_command(""));
+        fixture.exec("one", &["--watchdog", "none", "--pid-namespace", "never"], &heartbeat_command(""));
     fixture.wait_for_file("ready");
     let elector = elector(&agent);
     fixture.wait_for_renewal("one");
@@ -340,7 +340,7 @@ fn without_watchdog_work_outlives_lease_of_suspended_elector() {
     drop(agent);
 }
 
-/// `run` with a hard fence: who runs stays and campaigns again, who does not is killed.
+/// `run` with a watchdog: who runs stays and campaigns again, who does not is killed.
 #[test]
 fn run_supports_kill_and_exit_watchdogs() {
     let fixture = ExecFixture::new(TTL);

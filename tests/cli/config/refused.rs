@@ -462,43 +462,29 @@ fn invalid_publisher_settings_are_refused() {
 }
 
 #[test]
-fn hard_fence_is_alias_of_watchdog() {
-    let same = ConfigFixture::valid_with("watchdog: exit\nhardFence: exit\n").assert_accepted();
-    assert!(same.contains("watchdog: exit\n") && !same.contains("hardFence"), "{same}");
-    let flag =
-        ConfigFixture::valid_with("hardFence: exit\n").flags(&["--watchdog", "kill"]).assert_accepted();
-    assert!(flag.contains("watchdog: kill\n") && !flag.contains("hardFence"), "{flag}");
-    let former = ConfigFixture::valid_with("watchdog: kill\n")
-        .variable("QUORATE_HARD_FENCE", "none")
-        .assert_accepted();
-    assert!(former.contains("hardFence: none\n") && !former.contains("watchdog"), "{former}");
-    let both = "watchdog: kill\nhardFence: none\n";
-    let fragments = ["watchdog = \"kill\"", "contradicts hardFence = \"none\"", "keep one of the two"];
-    ConfigFixture::valid_with(both).assert_refused_with(&fragments);
-    let flags = ["--watchdog", "kill", "--hard-fence", "none"];
+fn hard_fence_is_refused() {
     ConfigFixture::valid_with("")
-        .flags(&flags)
-        .assert_refused_with(&["--watchdog = ", "contradicts --hard-fence = "]);
-    ConfigFixture::valid_with("watchdog: hard\n")
-        .assert_refused_with(&["watchdog = \"hard\"", "none, exit, kill"]);
+        .variable("QUORATE_HARD_FENCE", "kill")
+        .assert_refused_with(&["QUORATE_HARD_FENCE", "rename it to QUORATE_WATCHDOG"]);
+    ConfigFixture::valid_with("hardFence: kill\n").assert_refused_with(&["hardFence", "unknown key"]);
 }
 
 #[test]
-fn hard_fence_and_status_file_are_validated() {
-    for off in ["", "hardFence: none\nstatusFile: \"\"\n"] {
+fn watchdog_and_status_file_are_validated() {
+    for off in ["", "watchdog: none\nstatusFile: \"\"\n"] {
         let printed = ConfigFixture::valid_with(off).assert_accepted();
         assert!(!printed.contains("statusFile"), "{printed}");
     }
-    let printed = ConfigFixture::valid_with("hardFence: kill\nstatusFile: /run/q/status\n").assert_accepted();
+    let printed = ConfigFixture::valid_with("watchdog: kill\nstatusFile: /run/q/status\n").assert_accepted();
     assert!(
-        printed.contains("hardFence: kill\n") && printed.contains("statusFile: /run/q/status\n"),
+        printed.contains("watchdog: kill\n") && printed.contains("statusFile: /run/q/status\n"),
         "{printed}"
     );
-    let flags = ["--hard-fence", "exit", "--status-file", "status"];
-    let printed = ConfigFixture::valid_with("hardFence: kill\n").flags(&flags).assert_accepted();
-    assert!(printed.contains("hardFence: exit\n") && printed.contains("statusFile: status\n"), "{printed}");
+    let flags = ["--watchdog", "exit", "--status-file", "status"];
+    let printed = ConfigFixture::valid_with("watchdog: kill\n").flags(&flags).assert_accepted();
+    assert!(printed.contains("watchdog: exit\n") && printed.contains("statusFile: status\n"), "{printed}");
     for (text, fragments) in [
-        ("hardFence: hard\n", ["hardFence = \"hard\"", "none, exit, kill"]),
+        ("watchdog: hard\n", ["watchdog = \"hard\"", "none, exit, kill"]),
         ("statusFile: /run/q/\n", ["statusFile = \"/run/q/\"", "the path of a file"]),
         ("statusFile: ..\n", ["statusFile = \"..\"", "the path of a file"]),
     ] {

@@ -9,11 +9,10 @@ use quorate_redis::{DEFAULT_KEY_PREFIX, InvalidText, check_display_text, check_e
 use quorate_validation::is_halt_policy_ineffective;
 
 use super::environment::Environment;
-use super::keys::{HARD_FENCE, WATCHDOG};
+use super::keys::WATCHDOG;
 use super::log::{Log, LogFormat, LogLevel};
 use super::problem::ProblemRecorded;
 use super::validator::{Validator, validated_file_path};
-use super::values::SourcedValue;
 use super::{Http, MetricsConfig, RESET_POLICIES, Watchdog, reset_policy};
 
 const DEFAULT_LISTEN: &str = "[::]:9797";
@@ -113,37 +112,12 @@ pub(super) fn log(validator: &mut Validator<'_>) -> Option<Log> {
     Some(Log { format: format?, level: level? })
 }
 
-/// Returns which key sets the watchdog, `watchdog` or its former name, and the value if any. If both keys are
-/// set, the source with the higher precedence wins.
-pub(super) fn watchdog(
-    validator: &mut Validator<'_>,
-) -> Result<(&'static str, Option<Watchdog>), ProblemRecorded> {
-    let present = validator.raw_value(WATCHDOG);
-    let former = validator.raw_value(HARD_FENCE);
-    let is_later = |one: Option<&SourcedValue>, other: Option<&SourcedValue>| {
-        one.zip(other).is_some_and(|(one, other)| one.origin.overrides(&other.origin))
-    };
-
-    let mut read = |name: &str, is_overridden: bool| match validator.text(name) {
-        Some(_) if !is_overridden => validator
-            .choice(name, Watchdog::None, Watchdog::ALL, Watchdog::word)
-            .map(Some)
-            .ok_or(ProblemRecorded),
-        _ => Ok(None),
-    };
-    let by_present = read(WATCHDOG, is_later(former, present));
-    let by_former = read(HARD_FENCE, is_later(present, former));
-
-    match (by_present?, by_former?) {
-        (Some(kind), Some(other)) if kind != other => {
-            let word = other.word();
-            let rule = format!("contradicts {HARD_FENCE} = \"{word}\", its former name");
-            validator.refuse(WATCHDOG, rule, "keep one of the two");
-            Err(ProblemRecorded)
-        }
-        (None, Some(kind)) => Ok((HARD_FENCE, Some(kind))),
-        (kind, _) => Ok((WATCHDOG, kind)),
+/// Reads the watchdog. `None` leaves the choice to the subcommand.
+pub(super) fn watchdog(validator: &mut Validator<'_>) -> Result<Option<Watchdog>, ProblemRecorded> {
+    if validator.text(WATCHDOG).is_none() {
+        return Ok(None);
     }
+    validator.choice(WATCHDOG, Watchdog::None, Watchdog::ALL, Watchdog::word).map(Some).ok_or(ProblemRecorded)
 }
 
 /// Reads the optional path of the status file. Does not check whether the file can be written.

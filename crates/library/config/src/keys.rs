@@ -9,7 +9,7 @@ use quorate_redis::Listed;
 
 use super::preference;
 use super::print::{PrintedValue, path, text, voters};
-use super::{Config, Watchdog, duration, reset_policy};
+use super::{Config, duration, reset_policy};
 
 /// One key of the configuration. Its texts are Markdown.
 #[derive(Clone, Copy, Debug)]
@@ -79,8 +79,6 @@ pub const WATCHDOG: &str = "watchdog";
 pub const SOCKET: &str = "http.socket";
 /// The key of the permissions of the agent's Unix socket.
 pub const SOCKET_MODE: &str = "http.socketMode";
-/// The former name of [`WATCHDOG`].
-pub const HARD_FENCE: &str = "hardFence";
 
 /// Every key, in the order of help and documentation: path, default, allowed values, printed value, meaning.
 #[rustfmt::skip]
@@ -155,10 +153,8 @@ pub const KEYS: &[Key] = &[
         "How long the work may take to stop after SIGTERM or `quorate resign`"),
     key("readiness", "`candidate`", "`candidate`, `leader`", |c| Some(text(c.readiness.word())),
         "When [`/readyz`](http-api.md) returns 200: while the candidate can take part in the election, or only while it leads").flag("--readiness", "WHO").for_candidates(),
-    key(WATCHDOG, "`exec`: `kill`, `run`: `none`", "`none`, `exit`, `kill`", |c| watchdog_value_for_key(c, WATCHDOG),
+    key(WATCHDOG, "`exec`: `kill`, `run`: `none`", "`none`, `exit`, `kill`", |c| c.watchdog.map(|kind| text(kind.word())),
         "What happens if the work has not stopped shortly before the lease ends. With `exit` the process exits. With `kill` the kernel kills it, even while it is suspended or frozen ([details](exec.md#if-quorate-itself-cannot-run))").flag("--watchdog", "WHAT").for_candidates(),
-    key(HARD_FENCE, "none", "`none`, `exit`, `kill`", |c| watchdog_value_for_key(c, HARD_FENCE),
-        "The former name of `watchdog`").flag("--hard-fence", "WHAT"),
     key("onEpochReset", "`continue`", "`continue`, `halt`", |c| Some(text(reset_policy(c.on_epoch_reset))),
         "What to do when a majority of voters lost its data: begin a new epoch, or wait for [an operator](redis.md#quorate-reset). All elections of a key prefix need the same value. A candidate that starts when all voters are empty never halts"),
     key("statusFile", "none", "the path of a file in an existing directory", |c| c.status_file.as_deref().map(path),
@@ -204,14 +200,6 @@ fn elections(config: &Config) -> Option<PrintedValue> {
         Some(set) if set.file.is_some() => None,
         Some(set) => Some(PrintedValue::List(set.names.iter().cloned().collect())),
     }
-}
-
-/// The printed value of the watchdog, if it was configured under the key `name`.
-fn watchdog_value_for_key(config: &Config, name: &str) -> Option<PrintedValue> {
-    if config.watchdog_name != name {
-        return None;
-    }
-    config.watchdog.map(|kind: Watchdog| text(kind.word()))
 }
 
 fn duration_value(value: Duration) -> PrintedValue {

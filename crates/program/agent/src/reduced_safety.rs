@@ -27,7 +27,7 @@ pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
     log_for_voters(config, log);
     if let Some(kind @ (Watchdog::None | Watchdog::Exit)) = config.watchdog {
         let risk = "if this process is suspended, the command runs on while another candidate leads";
-        log(config.watchdog_name, kind.word(), risk);
+        log("watchdog", kind.word(), risk);
     }
     // Do not warn a job about `--pid-namespace never`: a cron job needs to see the host's processes, and cron
     // would mail the warning after each run.

@@ -26,7 +26,7 @@ pub fn log(election: &str, kind: Watchdog, isolation: Isolation, deadline_sender
     let is_debug = tracing::enabled!(tracing::Level::DEBUG);
     tracing::info!(
         election,
-        hard_fence = kind.word(),
+        watchdog = kind.word(),
         pid_namespace = isolation == Isolation::Namespace,
         finds_descendants = has_proc,
         freezer,
