@@ -35,10 +35,6 @@ TESTS ?=
 FULL ?=
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
 PROFILE ?= release
-# Scripts for earlier versions may name this profile.
-ifeq ($(PROFILE),quick)
-override PROFILE = release
-endif
 BUILT = target/$(patsubst dev,debug,$(PROFILE))
 # An unoptimised program shares its compiled dependencies with the tests.
 DEV_FEATURES = --features quorate/test-features

@@ -147,9 +147,9 @@ fn events_start_with_current_state_and_end_with_election() {
     block_on(async {
         let mut election = candidate("first").start(&connect(&servers)).unwrap();
         let standby = candidate("second").start(&connect(&servers)).unwrap();
-        let onlooker = election.onlooker();
-        let mut events = onlooker.events();
-        let mut seen = standby.onlooker().events();
+        let observer = election.observer();
+        let mut events = observer.events();
+        let mut seen = standby.observer().events();
         let present = with_timeout(events.next()).await.unwrap();
         assert_eq!(
             (&*present.election, present.kind, present.leader),

@@ -67,19 +67,6 @@ fn identifiers(tokens: TokenStream) -> BTreeSet<String> {
     tokens.into_iter().flat_map(of_one).collect()
 }
 
-/// The compiler does most of the checking.
-#[test]
-#[deny(warnings)]
-fn released_aliases_compile_without_warnings() {
-    use quorate::StandingWord::Member;
-    use quorate::VoterStanding::Joining;
-    use quorate::{Election, Elections, Observer, Onlooker};
-
-    let _: [fn(&Election) -> Onlooker; 2] = [Election::onlooker, Election::observer];
-    let _: fn(&Elections, &str) -> Option<Observer> = Elections::onlooker;
-    assert_ne!(Member, Joining);
-}
-
 #[test]
 fn the_library_has_no_public_module() {
     for item in parse("src/lib.rs").items {

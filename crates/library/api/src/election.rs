@@ -240,12 +240,6 @@ impl Election {
         Observer::new(self.handle(), self.inner.control.progress())
     }
 
-    /// An older name of [`observer`](Self::observer).
-    #[must_use]
-    pub fn onlooker(&self) -> Observer {
-        self.observer()
-    }
-
     /// Who leads, as far as this candidate has seen.
     #[must_use]
     pub fn leader(&self) -> Option<Leader> {

@@ -138,12 +138,6 @@ impl Elections {
         self.directory.find(election).map(|entry| Observer::new(entry.handle.clone(), entry.progress.clone()))
     }
 
-    /// An older name of [`observer`](Self::observer).
-    #[must_use]
-    pub fn onlooker(&self, election: &str) -> Option<Observer> {
-        self.observer(election)
-    }
-
     /// Subscribes to the events of all elections of the set, including elections that are added later, until
     /// the set has ended. Each election's first event is its current state, read when the stream is first
     /// polled after that election has started.

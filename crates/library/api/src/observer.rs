@@ -13,8 +13,7 @@ use super::events::Events;
 /// alive.
 ///
 /// Get an observer from [`Election::observer`](crate::Election::observer) or
-/// [`Elections::observer`](crate::Elections::observer). `quorate::Onlooker` is an older name of this type.
-#[doc(alias = "Onlooker")]
+/// [`Elections::observer`](crate::Elections::observer).
 #[derive(Clone)]
 pub struct Observer {
     handle: driver::ElectionHandle,

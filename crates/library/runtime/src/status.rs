@@ -43,8 +43,7 @@ pub enum Phase {
     Paused,
 }
 
-/// Whether a voter may vote. `quorate::StandingWord` is an older name of this type.
-#[doc(alias = "StandingWord")]
+/// Whether a voter may vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum VoterStanding {

@@ -83,9 +83,6 @@ impl CandidateClient {
         let outcome = match code {
             StatusCode::OK => ResignOutcome::Done,
             StatusCode::ACCEPTED => ResignOutcome::Stopping,
-            StatusCode::BAD_REQUEST if body.starts_with(r#"forMs="0""#) => {
-                return Err(ResignError::CannotCancel { address: self.address.clone() });
-            }
             StatusCode::FORBIDDEN | StatusCode::BAD_REQUEST => ResignOutcome::Refused,
             _ => {
                 return Err(ResignError::CannotResign { address: self.address.clone(), code: code.as_u16() });

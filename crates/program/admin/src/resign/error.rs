@@ -50,11 +50,6 @@ pub enum ResignError {
         "the server at {address} is not a quorate process that can resign (HTTP {code}); give the --address of one"
     )]
     CannotResign { address: String, code: u16 },
-    /// The candidate does not know `forMs=0`.
-    #[error(
-        "the process at {address} is older than 0.5.0, and does not support --for 0; restart it so that it campaigns again"
-    )]
-    CannotCancel { address: String },
     /// The candidate's elections or identity differ from the expected ones.
     #[error(
         "the process at {address} has the election {elections} and the identity {identity}, not the \

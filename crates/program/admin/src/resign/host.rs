@@ -170,7 +170,6 @@ async fn classify_result<T>(
         Err(error @ ResignError::Refused { .. }) => {
             format!("{error}; ask it with --address {address} --token-file FILE")
         }
-        Err(error @ ResignError::CannotCancel { .. }) => error.to_string(),
         Err(error) => format!("the process at {address} has not resigned: {error}"),
     };
     Some(Err(CandidateFailure { agent: address.clone(), error }))
