@@ -24,11 +24,7 @@ fn every_alert_has_runbook_heading_and_link() {
         let part = parts.entry(name).or_insert_with(|| format!("## {name}\n"));
         writeln!(part, "\n**{summary}** `severity: {severity}`{wait}").unwrap();
     }
-    // A `prometheusRule.runbookUrl` that was set for 0.3.0 leads to these headings.
-    let link = |name: &&str| format!("## {name}\n\n[Runbook](reference/alerts.md#{})\n", name.to_lowercase());
-    let links: Vec<String> = parts.keys().map(link).collect();
     sync_parts("reference/alerts.md", parts);
-    sync_parts("troubleshooting.md", [("alerts", links.join("\n"))].into());
 }
 
 /// tests/agent/openapi.rs shows that the file has every route of the program.

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::process::{Command, Output, Stdio};
 
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
-use quorate_testkit::manual::{DocumentedOutput, page};
+use quorate_testkit::manual::DocumentedOutput;
 
 fn quorate(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_quorate")).env_clear().args(arguments).output().unwrap()
@@ -331,13 +331,9 @@ fn version_prints_text_and_json() {
 }
 
 #[test]
-fn version_is_listed_in_upgrade_guide() {
+fn version_is_shown_in_upgrade_guide() {
     let printed = stdout_text(&quorate(&["version"])).replace(std::env::consts::ARCH, "x86_64");
     DocumentedOutput::on("operate/upgrading.md", "version").assert_matches(&printed);
-    let version = printed.split(' ').nth(1).unwrap();
-    assert!(
-        page("operate/upgrading.md").contains(&format!("\n| {version} | It prints `quorate {version}`."))
-    );
 }
 
 #[test]

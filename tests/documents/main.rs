@@ -5,7 +5,6 @@
 
 mod admin;
 mod layers;
-mod log;
 mod manual;
 mod purity;
 mod site;

@@ -67,7 +67,6 @@ fn output_comparison_ignores_only_times_and_terms() {
     );
 }
 
-/// Alerts and messages of earlier releases link to these headings, too.
 #[test]
 fn headings_referenced_in_messages_exist() {
     let pages = pages();

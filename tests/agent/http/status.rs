@@ -21,7 +21,7 @@ pub fn store_history(voters: &Voters, entries: &[Value]) {
     }
 }
 
-/// A history with most kinds of ends. Up to term 4, it has only the fields that Quorate 0.4.0 writes.
+/// A history with most kinds of ends. Up to term 4, it has only the fields that Quorate 0.4.0 stored.
 pub fn varied_history() -> [Value; 6] {
     let at = |time: &str| format!("2024-03-01T{time}Z");
     [

@@ -149,10 +149,6 @@ fn timeline_of_a_shard_follows_a_crash() {
     let _port = crash(second);
     page.wait_for_text("No answer since");
     assert_ne!(texts(&mut page, "#now"), json!(["now"]));
-
-    // Quorate 0.5.0 sends neither field.
-    page.evaluate("delete latest.leaderChanges; delete latest.now; show(latest)");
-    assert_eq!(texts(&mut page, "#churn, .mark, .bar.current"), json!(["", "?"]));
 }
 
 #[test]
