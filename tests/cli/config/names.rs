@@ -27,6 +27,7 @@ fn trailing_comment_in_election_file_gets_warning() {
 fn election_file_accepts_maximum_name_count_and_length() {
     let fixture = ConfigFixture::file(VOTERS).flags(&["--election-file", "names"]);
     let text = (0..10_000).map(|number| format!("{number:0200}\r\n")).collect::<Vec<_>>().concat();
-    fixture.write("names", &text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>());
+    let utf16: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    fixture.write("names", &utf16);
     fixture.assert_accepted();
 }

@@ -181,16 +181,9 @@ fn trailing_newline_in_variable_is_trimmed() {
 
 #[test]
 fn config_file_may_be_utf8_or_utf16() {
-    let text = format!("election: Zürich\r\n{VOTERS}");
-    let wide = |bytes: fn(u16) -> [u8; 2], mark: &str| -> Vec<u8> {
-        format!("{mark}{text}").encode_utf16().flat_map(bytes).collect()
-    };
-    for bytes in [
-        format!("\u{feff}{text}").into_bytes(),
-        wide(u16::to_le_bytes, "\u{feff}"),
-        wide(u16::to_be_bytes, "\u{feff}"),
-        wide(u16::to_le_bytes, ""),
-    ] {
+    let text = format!("\u{feff}election: Zürich\r\n{VOTERS}");
+    let wide = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
+    for bytes in [text.clone().into_bytes(), wide(u16::to_le_bytes), wide(u16::to_be_bytes)] {
         let yaml = ConfigFixture::bytes(&bytes).assert_accepted();
         assert_eq!(line(&yaml, "election"), "election: Zürich");
     }

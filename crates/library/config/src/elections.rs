@@ -140,7 +140,10 @@ pub fn read(path: &Path) -> Result<ElectionNames, InvalidText> {
     };
     let bytes = files::read_at_most(path, MAX_FILE_BYTES)
         .map_err(|error| unreadable(format!("cannot be read, {error}")))?;
-    let text = files::text(bytes).ok_or_else(|| unreadable("is not text in UTF-8 or UTF-16".to_owned()))?;
+    let text = files::text(&bytes).ok_or_else(|| InvalidText {
+        remedy: "save it as UTF-8",
+        ..unreadable("is not text in UTF-8 or UTF-16".to_owned())
+    })?;
     parse_file(path, &text)
 }
 

@@ -5,8 +5,7 @@
 //! at the first rotation. Secrets and certificates are read again for every connection to a voter. All
 //! functions except [`store`] block.
 //!
-//! Text may be in UTF-8, UTF-16 or UTF-32, with a byte-order mark or without: editors and shells on Windows
-//! write all of these, and YAML allows them.
+//! Text may be in UTF-8, or in UTF-16 with a byte-order mark, which Windows PowerShell writes.
 
 use std::fs::File;
 use std::fs::{self, OpenOptions};
@@ -58,7 +57,8 @@ impl FileError {
         match self {
             Self::Unreadable(_) => "give the path of a file that this process may read",
             Self::Pipe => "write it to a file, and give the path of that",
-            Self::NotText | Self::Empty => "write the password into it, and nothing else",
+            Self::NotText => "write the password into it in UTF-8, and nothing else",
+            Self::Empty => "write the password into it, and nothing else",
             Self::EncryptedKey => {
                 "write the key without its passphrase to another file, by `openssl pkey -in KEY -out NEW`, and name that"
             }
@@ -174,7 +174,7 @@ pub async fn store(path: PathBuf, bytes: Vec<u8>) -> io::Result<()> {
 ///
 /// If the file cannot be read, is not text, or is empty.
 pub fn read_password(path: &Path) -> Result<String, FileError> {
-    let text = text(read_reusable_file(path)?).ok_or(FileError::NotText)?;
+    let text = text(&read_reusable_file(path)?).ok_or(FileError::NotText)?;
     let password = without_line_end(&text);
     if password.is_empty() { Err(FileError::Empty) } else { Ok(password.to_owned()) }
 }
@@ -198,37 +198,13 @@ pub fn without_line_end(value: &str) -> &str {
     value.strip_suffix('\r').unwrap_or(value)
 }
 
-/// Decodes UTF-8, UTF-16 or UTF-32, and removes the byte-order mark. Without a mark, the first character must
-/// be ASCII, so that the zeros in the first four bytes show the encoding (YAML 1.2, section 5.2).
+/// Decodes UTF-8, or the encoding that a byte-order mark names, and removes the mark. Returns `None` for
+/// malformed text, and for text with a NUL. UTF-32, and UTF-16 without a mark, decode to such text, which
+/// would be a wrong password.
 #[must_use]
-pub fn text(bytes: Vec<u8>) -> Option<String> {
-    let (width, is_little, mark) = match bytes.as_slice() {
-        [0, 0, 0xFE, 0xFF, ..] => (4, false, 4),
-        [0xFF, 0xFE, 0, 0, ..] => (4, true, 4),
-        [0xFE, 0xFF, ..] => (2, false, 2),
-        [0xFF, 0xFE, ..] => (2, true, 2),
-        [0, 0, 0, 1..=0xFF, ..] => (4, false, 0),
-        [1..=0xFF, 0, 0, 0, ..] => (4, true, 0),
-        [0, 1..=0xFF, ..] => (2, false, 0),
-        [1..=0xFF, 0, ..] => (2, true, 0),
-        [0xEF, 0xBB, 0xBF, rest @ ..] => return String::from_utf8(rest.to_vec()).ok(),
-        _ => return String::from_utf8(bytes).ok(),
-    };
-
-    let units = bytes[mark..].chunks(width).map(|unit| {
-        let number = |number: u32, byte: &u8| (number << 8) | u32::from(*byte);
-        let is_whole = unit.len() == width;
-        is_whole
-            .then(|| if is_little { unit.iter().rev().fold(0, number) } else { unit.iter().fold(0, number) })
-    });
-    let units = units.collect::<Option<Vec<u32>>>()?;
-
-    if width == 4 {
-        return units.into_iter().map(char::from_u32).collect();
-    }
-    char::decode_utf16(units.into_iter().filter_map(|unit| u16::try_from(unit).ok()))
-        .collect::<Result<_, _>>()
-        .ok()
+pub fn text(bytes: &[u8]) -> Option<String> {
+    let (text, _, is_malformed) = encoding_rs::UTF_8.decode(bytes);
+    (!is_malformed && !text.contains('\0')).then(|| text.into_owned())
 }
 
 /// Reads a file that is needed again for every connection, and therefore must not be a pipe.
@@ -240,7 +216,7 @@ fn read_reusable_file(path: &Path) -> Result<Vec<u8>, FileError> {
 /// file that is not valid text is returned unchanged.
 fn read_pem(path: &Path) -> Result<Vec<u8>, FileError> {
     let bytes = read_reusable_file(path)?;
-    Ok(text(bytes.clone()).map_or(bytes, String::into_bytes))
+    Ok(text(&bytes).map_or(bytes, String::into_bytes))
 }
 
 /// All certificates in a PEM file, at least one.
@@ -275,26 +251,31 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
     use super::*;
 
+    fn password_in(bytes: &[u8]) -> Result<String, FileError> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, bytes).unwrap();
+        read_password(file.path())
+    }
+
+    fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+        text.encode_utf16().flat_map(bytes).collect()
+    }
+
     #[test]
-    fn decodes_all_yaml_encodings_with_or_without_bom() {
-        let text = "a: \u{e9}\u{1F600}\r\n";
-        let wide = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
-        let wider =
-            |bytes: fn(u32) -> [u8; 4]| text.chars().flat_map(|c| bytes(c.into())).collect::<Vec<u8>>();
-        for (mark, bytes) in [
-            (&b"\xEF\xBB\xBF"[..], text.as_bytes().to_vec()),
-            (b"\xFF\xFE", wide(u16::to_le_bytes)),
-            (b"\xFE\xFF", wide(u16::to_be_bytes)),
-            (b"\xFF\xFE\0\0", wider(u32::to_le_bytes)),
-            (b"\0\0\xFE\xFF", wider(u32::to_be_bytes)),
-        ] {
-            assert_eq!(super::text([mark, &bytes].concat()).as_deref(), Some(text), "{mark:?}");
-            assert_eq!(super::text(bytes).as_deref(), Some(text), "{mark:?} left out");
+    fn password_may_have_byte_order_mark_and_crlf() {
+        let text = "\u{feff}s\u{e9}same\u{1F600}\r\n";
+        for bytes in [text.into(), utf16(text, u16::to_le_bytes), utf16(text, u16::to_be_bytes)] {
+            assert_eq!(password_in(&bytes).unwrap(), "s\u{e9}same\u{1F600}", "{bytes:?}");
         }
-        for broken in [&b"\xFF\xFEa"[..], b"\xFF\xFE\0\xD8", b"a\xE9"] {
-            assert_eq!(super::text(broken.to_vec()), None, "{broken:?}");
+    }
+
+    #[test]
+    fn password_in_other_encoding_is_refused() {
+        let utf32: Vec<u8> = "\u{feff}sesame".chars().flat_map(|c| u32::from(c).to_le_bytes()).collect();
+        let without_mark = utf16("sesame", u16::to_le_bytes);
+        for bytes in [&utf32[..], &without_mark, b"s\xE9same", b"\xFF\xFEa", b"\xFF\xFE\0\xD8"] {
+            assert!(matches!(password_in(bytes), Err(FileError::NotText)), "{bytes:?}");
         }
-        assert_eq!(super::text(Vec::new()).as_deref(), Some(""));
     }
 
     #[test]

@@ -31,7 +31,7 @@ impl CrashLoop {
     #[must_use]
     pub fn load(state_dir: &Path) -> Self {
         let file = state_dir.join(CRASH_COUNT_FILE);
-        let text = files::read(&file).ok().and_then(files::text);
+        let text = files::read(&file).ok().and_then(|bytes| files::text(&bytes));
         let crashes = text.and_then(|text| text.trim().parse().ok()).unwrap_or(0);
         // Remove the count now, or it would survive if this process is killed after weeks of success. `save`
         // reports errors.
