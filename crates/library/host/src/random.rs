@@ -1,6 +1,6 @@
 //! Random bits of the operating system.
 
-use std::hash::{BuildHasher, DefaultHasher, Hasher, RandomState};
+use std::hash::{BuildHasher, DefaultHasher, Hasher};
 
 pub use getrandom::Error;
 
@@ -31,16 +31,29 @@ pub fn u64() -> Result<u64, Error> {
     fill(&mut bytes).map(|()| u64::from_le_bytes(bytes))
 }
 
-/// Returns 64 random bits. Falls back to a weaker source if the operating system provides none.
+/// Returns random bytes to a caller that cannot report an error, such as the core when it draws a ballot.
+///
+/// # Panics
+///
+/// If the operating system gives no random bits, as `HashMap::new` does. A weaker source is no way out,
+/// because two candidates with the same ballot would both lead.
 #[must_use]
-pub fn u64_with_fallback() -> u64 {
-    // Hash the process id, because a forked child inherits the seeds of its parent's hashers.
-    u64().unwrap_or_else(|_| RandomState::new().hash_one(std::process::id()))
+#[expect(clippy::expect_used, reason = "a system that has given random bits once goes on giving them")]
+pub fn expect_bytes<const N: usize>() -> [u8; N] {
+    let mut bytes = [0; N];
+    fill(&mut bytes).expect("the operating system gives no random bits");
+    bytes
+}
+
+/// Returns 64 random bits, and panics as [`expect_bytes`] does.
+#[must_use]
+pub fn expect_u64() -> u64 {
+    u64::from_le_bytes(expect_bytes())
 }
 
 impl Default for KeyedHasher {
     fn default() -> Self {
-        Self(u64_with_fallback())
+        Self(expect_u64())
     }
 }
 

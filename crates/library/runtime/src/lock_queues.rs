@@ -46,7 +46,7 @@ pub(crate) struct LockQueues {
 
 impl LockQueues {
     pub(crate) fn new(voters: usize) -> Self {
-        let process = random::u64_with_fallback();
+        let process = random::expect_u64();
         let last_failure_by_voter = Mutex::new(vec![None; voters]);
         Self { process, ticket_counter: AtomicU32::new(0), last_failure_by_voter }
     }

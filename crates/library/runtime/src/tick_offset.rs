@@ -46,7 +46,7 @@ impl Drop for TickOffset {
 /// A random base offset, chosen once per process, so that processes poll at different instants.
 fn phase_of_process() -> Duration {
     static PHASE: ProcessLocal<OnceLock<Duration>> = ProcessLocal::new(OnceLock::new());
-    let draw = || Duration::from_nanos_u128(u128::from(random::u64_with_fallback()) % MAX_TTL.as_nanos());
+    let draw = || Duration::from_nanos_u128(u128::from(random::expect_u64()) % MAX_TTL.as_nanos());
     PHASE.with(|phase| *phase.get_or_init(draw))
 }
 

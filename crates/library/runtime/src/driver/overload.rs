@@ -316,5 +316,5 @@ impl<W: Work> Driver<W> {
 /// postponed together.
 fn random_shedding_deadline(now: Moment, ttl: Duration) -> Moment {
     let spread = ttl * (MAX_SHED_TTLS - 1);
-    now.plus(ttl + Duration::from_nanos_u128(u128::from(random::u64_with_fallback()) % spread.as_nanos()))
+    now.plus(ttl + Duration::from_nanos_u128(u128::from(random::expect_u64()) % spread.as_nanos()))
 }
