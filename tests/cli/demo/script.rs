@@ -27,6 +27,10 @@ impl Demo {
             .env("TMPDIR", scratch.path())
             // As somebody who has used Quorate may have it: it must not reach the candidates.
             .env("QUORATE_ELECTION", "somebody-elses")
+            // Nor may requests to the candidates go through a proxy.
+            .env("ALL_PROXY", "http://127.0.0.1:1")
+            .env_remove("NO_PROXY")
+            .env_remove("no_proxy")
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

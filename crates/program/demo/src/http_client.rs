@@ -1,16 +1,14 @@
-//! A small HTTP client for candidates on loopback: GET only, over one persistent connection, with limits on
-//! time and size.
+//! Requests to candidates on loopback, with limits on time and size.
 
-use std::io::{self, BufRead, BufReader, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io::{BufRead, BufReader};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use quorate_proto::Term;
+use ureq::http::Response;
+use ureq::{Agent, Body};
 
 use super::times::REQUEST_TIMEOUT;
-
-/// The maximum response size. The largest expected response, `/metrics`, has some tens of KiB.
-const MAX_RESPONSE_BYTES: u64 = 256 * 1024;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LeaderzResponse {
@@ -22,99 +20,54 @@ pub(super) struct LeaderzResponse {
     pub(super) validity: Duration,
 }
 
-/// A connection to one candidate, opened when it is needed.
+/// A connection to one candidate, opened when it is needed. A request fails if one of its steps takes longer
+/// than [`REQUEST_TIMEOUT`], and the next one opens a new connection.
 #[derive(Debug)]
 pub(super) struct HttpConnection {
     address: SocketAddr,
-    stream: Option<BufReader<TcpStream>>,
+    agent: Agent,
 }
 
 impl HttpConnection {
     pub(super) fn new(address: SocketAddr) -> Self {
-        Self { address, stream: None }
+        // With an overall timeout, ureq would start a thread for each request to resolve the address.
+        let config = Agent::config_builder()
+            .proxy(None)
+            .http_status_as_error(false)
+            .timeout_connect(Some(REQUEST_TIMEOUT))
+            .timeout_recv_response(Some(REQUEST_TIMEOUT));
+        Self { address, agent: config.build().into() }
     }
 
-    /// # Errors
-    ///
-    /// There is no HTTP response within [`REQUEST_TIMEOUT`]. The next request opens a new connection.
-    pub(super) fn get(&mut self, path: &str) -> io::Result<LeaderzResponse> {
-        self.send_request(path).map(|(response, _)| response)
+    /// Returns the status code, and what the headers say about leadership.
+    pub(super) fn get(&self, path: &str) -> anyhow::Result<LeaderzResponse> {
+        let mut response = self.send_request(path, Some(REQUEST_TIMEOUT))?;
+        // The connection is used again only if the body has been read.
+        response.body_mut().read_to_vec()?;
+        let number = |name| response.headers().get(name)?.to_str().ok()?.parse().ok();
+        Ok(LeaderzResponse {
+            code: response.status().as_u16(),
+            term: number("quorate-term"),
+            validity: Duration::from_millis(number("quorate-validity-ms").unwrap_or(0)),
+        })
     }
 
-    /// Sends a GET request, and returns the response body.
-    ///
-    /// # Errors
-    ///
-    /// As [`Self::get`].
-    pub(super) fn read(&mut self, path: &str) -> io::Result<Vec<u8>> {
-        self.send_request(path).map(|(_, body)| body)
+    /// Returns the response's body.
+    pub(super) fn read(&self, path: &str) -> anyhow::Result<Vec<u8>> {
+        Ok(self.send_request(path, Some(REQUEST_TIMEOUT))?.body_mut().read_to_vec()?)
     }
 
-    fn send_request(&mut self, path: &str) -> io::Result<(LeaderzResponse, Vec<u8>)> {
-        let mut stream = match self.stream.take() {
-            Some(stream) => stream,
-            None => connect(self.address)?,
-        };
-        let request = format!("GET {path} HTTP/1.1\r\nHost: demo\r\n\r\n");
-        stream.get_mut().write_all(request.as_bytes())?;
-        let response = read_response(&mut stream)?;
-        self.stream = Some(stream);
-        Ok(response)
-    }
-}
-
-fn connect(address: SocketAddr) -> io::Result<BufReader<TcpStream>> {
-    let stream = TcpStream::connect_timeout(&address, REQUEST_TIMEOUT)?;
-    stream.set_nodelay(true)?;
-    stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
-    stream.set_write_timeout(Some(REQUEST_TIMEOUT))?;
-    Ok(BufReader::new(stream))
-}
-
-fn read_response(stream: &mut impl BufRead) -> io::Result<(LeaderzResponse, Vec<u8>)> {
-    let mut stream = stream.take(MAX_RESPONSE_BYTES);
-    let invalid_data = || io::Error::from(io::ErrorKind::InvalidData);
-
-    let mut line = String::new();
-    stream.read_line(&mut line)?;
-    let code = line.split(' ').nth(1).and_then(|code| code.parse().ok()).ok_or_else(invalid_data)?;
-    let mut response = LeaderzResponse { code, ..LeaderzResponse::default() };
-
-    let mut length = 0;
-    loop {
-        line.clear();
-        stream.read_line(&mut line)?;
-        let Some((name, value)) = line.trim_end().split_once(": ") else { break };
-        match name.to_ascii_lowercase().as_str() {
-            "quorate-term" => response.term = value.parse().ok(),
-            "quorate-validity-ms" => {
-                response.validity = Duration::from_millis(value.parse().map_err(|_| invalid_data())?);
-            }
-            "content-length" => length = value.parse().map_err(|_| invalid_data())?,
-            _ => {}
-        }
+    /// Returns a body that ends only with the candidate's process.
+    pub(super) fn stream(&self, path: &str) -> anyhow::Result<impl BufRead + use<>> {
+        Ok(BufReader::new(self.send_request(path, None)?.into_body().into_reader()))
     }
 
-    let mut body = Vec::new();
-    stream.take(length).read_to_end(&mut body)?;
-    Ok((response, body))
-}
-
-#[cfg(test)]
-mod tests {
-    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
-    use super::*;
-
-    #[test]
-    fn consecutive_responses_are_read_from_one_stream() {
-        let one = "HTTP/1.1 200 OK\r\nquorate-validity-ms: 1977\r\nquorate-term: 8\r\ncontent-length: 3\r\n\r\nhi\n";
-        let two = "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n";
-        let both = format!("{one}{two}");
-        let mut stream = both.as_bytes();
-        let (response, body) = read_response(&mut stream).unwrap();
-        assert_eq!((response.code, response.term, response.validity.as_millis()), (200, Some(8), 1977));
-        assert_eq!(body, b"hi\n");
-        assert_eq!(read_response(&mut stream).unwrap().0.code, 503);
-        assert!(read_response(&mut stream).is_err());
+    fn send_request(
+        &self,
+        path: &str,
+        body_timeout: Option<Duration>,
+    ) -> Result<Response<Body>, ureq::Error> {
+        let request = self.agent.get(format!("http://{}{path}", self.address));
+        request.config().timeout_recv_body(body_timeout).build().call()
     }
 }

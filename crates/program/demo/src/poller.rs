@@ -1,6 +1,5 @@
 //! A thread that polls one process, so that a process that does not respond delays no other.
 
-use std::net::{Shutdown, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
@@ -12,8 +11,6 @@ use anyhow::Context;
 #[derive(Debug)]
 pub(super) struct Poller {
     stop: Arc<AtomicBool>,
-    /// The connection on which a poll may wait without a limit. Shutting it down ends that wait.
-    connection: Option<TcpStream>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -32,23 +29,13 @@ impl Poller {
                 std::thread::sleep(pause);
             }
         });
-        Ok(Self { stop, connection: None, thread: Some(thread.context("no thread to poll with")?) })
-    }
-
-    /// Shuts this connection down when the poller is dropped.
-    pub(super) fn shut_down_on_drop(mut self, connection: TcpStream) -> Self {
-        self.connection = Some(connection);
-        self
+        Ok(Self { stop, thread: Some(thread.context("no thread to poll with")?) })
     }
 }
 
 impl Drop for Poller {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
-        if let Some(connection) = &self.connection {
-            // The shutdown fails only if the peer has closed the connection, and then no poll is blocked.
-            let _ = connection.shutdown(Shutdown::Both);
-        }
         if let Some(thread) = self.thread.take() {
             // An error means that the thread panicked, and so has ended.
             let _ = thread.join();
