@@ -2,6 +2,8 @@
 //!
 //! Strict: no sign, no spaces, no number without a unit. Nothing is rounded: a printed duration is read back
 //! exactly.
+//!
+//! jiff's parser refuses forms that Go and the charts accept, such as `0`, `30s1m` and `1.5m30s`.
 
 use std::time::Duration;
 
@@ -97,6 +99,8 @@ mod tests {
             ("2000us", 2),
             ("2000µs", 2),
             ("1s1s", 2_000),
+            ("30s1m", 90_000),
+            ("1.5m30s", 120_000),
         ] {
             assert_eq!(parse(text), Some(Duration::from_millis(ms)), "{text}");
         }

@@ -1,9 +1,11 @@
 //! Whether requests go directly to the API server although the environment names a proxy.
 //!
-//! kube uses `HTTPS_PROXY` for every API server of a kubeconfig and ignores `NO_PROXY`; this build does not
-//! support proxies. The rules are those of `kubectl` (golang.org/x/net/http/httpproxy): a name covers its
-//! subdomains, a name with a leading dot covers only its subdomains, and requests to this host never go
-//! through a proxy.
+//! kube uses `HTTPS_PROXY` for every API server of a kubeconfig, and this build does not support proxies. The
+//! rules are those of `kubectl` (golang.org/x/net/http/httpproxy): a name covers its subdomains, a name with
+//! a leading dot covers only its subdomains, and requests to this host never go through a proxy.
+//!
+//! kube's feature `http-proxy` reads `NO_PROXY` by other rules. It sends loopback through the proxy, lets a
+//! name cover only itself, matches no IPv6 address, and fails on a trailing comma.
 
 use std::net::IpAddr;
 
@@ -69,6 +71,7 @@ mod tests {
             ("api.example.com", "example.com"),
             ("api.example.com", "other, .Example.com"),
             ("api.example.com", "*.example.com"),
+            ("api.example.com", "example.com,"),
             ("example.com", "example.com:6443"),
             ("api.example.com.", "*"),
             ("10.1.2.3", "10.0.0.0/8"),
