@@ -38,7 +38,7 @@ pub(super) struct ExecArguments {
     stop_signal: Option<Signal>,
     /// What to do when the command exits by itself. release: hand over and campaign again; restart: after
     /// exit code 0, rerun it under the same lease; exit: exit with its code; hold: keep leading without it
-    /// [default: release]
+    /// [default: release; with --acquire-timeout or --once: exit]
     #[arg(long, env = "QUORATE_ON_EXIT", value_enum)]
     on_exit: Option<OnExitFlag>,
     /// What to do if the command exits with an error, or fails a probe or hook. continue: follow --on-exit,
@@ -63,7 +63,7 @@ pub(super) struct ExecArguments {
     /// exit, also after a handover, so that a job never begins twice]
     #[arg(long, env = "QUORATE_ON_LOST", value_enum)]
     on_lost: Option<OnLostFlag>,
-    /// Give up with 75 if another candidate leads after this time [default: never]
+    /// Run the command once, or give up with 75 if another candidate leads after this time [default: never]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_duration)]
     acquire_timeout: Option<Duration>,
     /// Exit with this code instead of 75 if another candidate leads after --acquire-timeout, like flock -E.
@@ -166,9 +166,8 @@ Examples:
   # put a job with >, | or && inside sh -c '...', or every host runs that part
   /usr/local/bin/quorate exec --once --election report -- /usr/local/bin/report
 
-  # a script under a lock; without --on-exit exit it would run again and again
-  quorate exec --election migrate --acquire-timeout 5s --on-exit exit \\
-    -- ./migrate
+  # a script under a lock
+  quorate exec --election migrate --acquire-timeout 5s -- ./migrate
 
   # a consumer that exits with 0 after some messages, to be started afresh
   quorate exec --config quorate.yaml --on-exit restart -- ./consume --limit 100
@@ -208,8 +207,8 @@ once. SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM and SIGWINCH are forwarded, unl
 If the command exits within timing.drainTimeout after one of them, exec exits too instead of running it again. While no \
 command runs, SIGHUP and SIGQUIT end exec.
 
-A command that ends by itself is run again, after its leader has handed over. With --on-exit exit, and after SIGTERM, exec \
-exits with the command's code (124: stopped by --hold-at-most, 125: Quorate's launcher failed, 126: cannot be run, 127: not found, 128 + n: by signal n). It \
+A command that ends by itself is run again, after its leader has handed over. With --on-exit exit, which \
+--acquire-timeout and --once imply, and after SIGTERM, exec exits with the command's code (124: stopped by --hold-at-most, 125: Quorate's launcher failed, 126: cannot be run, 127: not found, 128 + n: by signal n). It \
 exits with 75 if it was not elected in time or leadership was lost, and with 69 if no quorum of voters responded in \
 that time.";
 
@@ -258,7 +257,8 @@ impl ExecArguments {
     }
 
     fn settings(&self, kind: CommandKind) -> ExecSettings {
-        let default_on_exit = if self.once { OnExitFlag::Exit } else { OnExitFlag::Release };
+        let is_job = self.once || self.acquire_timeout.is_some();
+        let default_on_exit = if is_job { OnExitFlag::Exit } else { OnExitFlag::Release };
         let default_hold = if self.once { once::default_hold(self.hold_at_most) } else { Duration::ZERO };
         let default_namespace = if self.once { Namespace::Never } else { Namespace::Auto };
 

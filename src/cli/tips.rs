@@ -33,7 +33,7 @@ const TIPS: &[(Place, &str, &str)] = &[
     (AsCommand, "leader who get list info",
         "'quorate status' shows who leads"),
     (AsCommand, "lock",
-        "'quorate exec --election NAME --on-exit exit -- COMMAND' runs a command under a lock"),
+        "'quorate exec --election NAME --acquire-timeout 1m -- COMMAND' runs a command under a lock"),
     (AsCommand, "ping validate doctor",
         "'quorate check' tests the configuration and the Redis servers"),
     (In("run"), "WORD",

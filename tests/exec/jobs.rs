@@ -152,6 +152,21 @@ fn on_lost_restandby_reruns_interrupted_job() {
     eventually("it begins again", || fixture.read_file("runs").lines().count() == 2);
 }
 
+#[test]
+fn acquire_timeout_runs_command_once_whatever_the_variable_says() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    let job = fixture.launch("one", &["--acquire-timeout=1m"], "echo ran >> runs; exit 7");
+    let (code, log) = job.environment("QUORATE_ON_EXIT", "release").start().wait_for_exit();
+    assert_eq!((code, fixture.read_file("runs").as_str()), (Some(7), "ran\n"), "{log}");
+}
+
+#[test]
+fn on_exit_release_repeats_command_despite_acquire_timeout() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    let _service = fixture.exec("one", &["--acquire-timeout=1m", "--on-exit=release"], "echo ran >> runs");
+    eventually("it runs again", || fixture.read_file("runs").lines().count() >= 2);
+}
+
 /// Why each leadership ended, by `quorate history`.
 fn end_reasons(fixture: &ExecFixture) -> Vec<String> {
     fixture.history().iter().filter_map(|tenure| Some(tenure["ended"].as_str()?.to_owned())).collect()
