@@ -5,14 +5,17 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
-use quorate_testkit::candidate::{Agent, count, eventually};
+use nix::sys::signal::Signal;
+use quorate_local_redis::ReservedPort;
+use quorate_testkit::candidate::{Agent, count, eventually, log_lines};
+use quorate_testkit::process::{Process, quorate};
 use rustls::pki_types::PrivateKeyDer;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::{Value, json};
 
-use crate::LONG_TTL;
-use crate::harness::ExecFixture;
+use crate::harness::{ExecFixture, STDERR_FILE};
 use crate::lifecycle::{WORK_SCRIPT, is_ready_leader};
+use crate::{LONG_TTL, VERY_LONG_TTL};
 
 /// A web server that ends with the process. Returns its port, and the heads of its requests.
 pub fn server(tls: Option<Arc<ServerConfig>>) -> (u16, Receiver<String>) {
@@ -119,6 +122,45 @@ fn tcp_probe_passes_once_port_listens() {
     assert!(!is_ready_leader(&agent));
     let _listener = socket.listen(128).unwrap();
     eventually("it serves", || is_ready_leader(&agent));
+}
+
+const PROBED: &str = "probed the work";
+const RETRIED: &str = "retried a refused probe";
+
+/// Runs work until its probe has had two regular attempts, and returns the log of each attempt.
+fn log_of_failing_probe(flag: &str, mut probe: Value) -> String {
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    probe["failureThreshold"] = 60.into();
+    let options = ["exec", "--election=orders", "--ttl=2m", "--listen=127.0.0.1:0", "--probe-host=127.0.0.1"];
+    let mut command = quorate(&options, fixture.voters.urls());
+    command.args(["--log-level=debug", "--log-format=json", flag, &probe.to_string(), "--", "sleep", "600"]);
+    let mut exec = Process(command.stderr(fixture.stderr_file()).spawn().unwrap());
+    eventually("a second attempt", || fixture.read_file(STDERR_FILE).matches(PROBED).count() >= 2);
+    exec.signal(Signal::SIGTERM);
+    exec.wait().unwrap();
+    fixture.read_file(STDERR_FILE)
+}
+
+#[test]
+#[ignore = "slow"]
+fn refused_probe_is_retried_early_and_retries_are_not_failures() {
+    for (flag, action) in [
+        ("--startup-probe", "tcpSocket"),
+        ("--readiness-probe", "httpGet"),
+        ("--other-container-probe", "grpc"),
+    ] {
+        let port = ReservedPort::new().unwrap();
+        let log = log_of_failing_probe(flag, json!({action: {"port": port.number()}}));
+        assert!(count(&log, RETRIED) > 0, "{flag}: {log}");
+        assert_eq!(log_lines(&log, PROBED)[1]["failed"], 2, "{flag}: {log}");
+    }
+}
+
+#[test]
+fn probe_that_reaches_work_is_not_retried_early() {
+    let (port, _requests) = server(None);
+    let log = log_of_failing_probe("--readiness-probe", json!({"httpGet": {"port": port, "path": "/down"}}));
+    assert_eq!(count(&log, RETRIED), 0, "{log}");
 }
 
 #[test]

@@ -27,18 +27,26 @@ pub(super) enum ProbeRules {
 
 pub(super) enum ProbeResult {
     Passed,
-    Failed(String),
+    Failed {
+        why: String,
+        /// Nothing listens yet, so the work has not seen the attempt.
+        is_refused: bool,
+    },
     /// The probe's program cannot be run, or the body of its response breaks off. The kubelet counts this as
     /// neither a success nor a failure.
     Unknown(String),
 }
 
 impl ProbeResult {
+    fn failed(why: String) -> Self {
+        Self::Failed { why, is_refused: false }
+    }
+
     /// The verdict's name in logs.
     pub(super) fn as_str(&self) -> &'static str {
         match self {
             Self::Passed => "passed",
-            Self::Failed(_) => "failed",
+            Self::Failed { .. } => "failed",
             Self::Unknown(_) => "unknown",
         }
     }
@@ -62,7 +70,7 @@ impl ProbeRunner {
             Err(_) if has_head => {
                 ProbeResult::Unknown(format!("the response does not end within {timeout:?}"))
             }
-            Err(_) => ProbeResult::Failed(format!("no answer within {timeout:?}")),
+            Err(_) => ProbeResult::failed(format!("no answer within {timeout:?}")),
         }
     }
 
@@ -118,7 +126,7 @@ impl ProbeRunner {
                     Err(HelperError::NotRun(why)) if rules == ProbeRules::Kubelet => {
                         ProbeResult::Unknown(why)
                     }
-                    Err(error) => ProbeResult::Failed(error.to_string()),
+                    Err(error) => ProbeResult::failed(error.to_string()),
                 };
             }
             Action::Sleep(_) => return ProbeResult::Unknown("sleep is not a probe".to_owned()),
@@ -157,8 +165,13 @@ impl ProbeRunner {
 
         match response {
             Ok(()) => ProbeResult::Passed,
-            Err(error) if rules == ProbeRules::HealthCheck => ProbeResult::Failed(error.to_string()),
-            Err(error) => ProbeResult::Failed(format!("{}: {error}", http::authority(host, port))),
+            Err(error) => ProbeResult::Failed {
+                why: match rules {
+                    ProbeRules::HealthCheck => error.to_string(),
+                    ProbeRules::Kubelet => format!("{}: {error}", http::authority(host, port)),
+                },
+                is_refused: error.kind() == io::ErrorKind::ConnectionRefused,
+            },
         }
     }
 

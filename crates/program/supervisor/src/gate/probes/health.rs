@@ -121,7 +121,7 @@ impl HealthCheck {
             next_check.await;
 
             let failed_before = prober.consecutive_failures();
-            let ProbeResult::Failed(why) = prober.attempt().await else {
+            let ProbeResult::Failed { why, .. } = prober.attempt().await else {
                 tracing::debug!(election, failed_before, "health check passed");
                 is_starting = false;
                 early_checks = None;

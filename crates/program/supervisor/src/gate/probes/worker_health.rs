@@ -106,7 +106,7 @@ async fn wait_until_healthy(check: &HealthCheck, probe_runner: &ProbeRunner) {
     let election = &probe_runner.election;
     let mut prober = check.prober(probe_runner);
     let mut is_logged = false;
-    while let ProbeResult::Failed(why) = prober.attempt().await {
+    while let ProbeResult::Failed { why, .. } = prober.attempt().await {
         if !std::mem::replace(&mut is_logged, true) {
             let why = format!("{}: {why}", check.probe);
             tracing::warn!(%election, why, "the work is unhealthy: not campaigning until it is healthy");
