@@ -71,8 +71,8 @@ with another author or reason. `quorate resume` ends both.
 It waits for every slot of `exec --limit`. With --all it waits for every election of the key prefix that somebody leads. Locks are not paused: one that is still held when the wait ends counts as an \
 election that is still led. If the voters' user may not list the elections (HSCAN), it cannot wait, and exits with 75.
 
-Exits with 0 when nobody leads, 69 if fewer than a quorum of voters respond or they store another list of voters, and 75 if somebody still leads although the time to \
-stop the work (timing.drainTimeout) or the pause itself is over.";
+Exits with 0 when nobody leads and the pause is still in force, 69 if fewer than a quorum of voters respond or they store another list of voters, and 75 if the pause has ended, or if somebody still leads although the time to \
+stop the work (timing.drainTimeout) is over.";
 
 const RESUME_EXAMPLES: &str = "\
 Examples:
@@ -240,6 +240,7 @@ fn exit_code(error: &PauseError) -> Exit {
         | PauseError::ListingForbidden
         | PauseError::Expired { .. }
         | PauseError::Resumed { .. }
+        | PauseError::AlreadyEnded
         | PauseError::LeaderNotStopped { .. } => Exit::NotElected,
         PauseError::TooManyPauses | PauseError::AllPaused(_) | PauseError::Progress(_) => Exit::Failed,
     }

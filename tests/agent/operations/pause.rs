@@ -1,7 +1,8 @@
+use std::process::Stdio;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_local_redis::RestartData;
+use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::candidate::{
     Agent, Launch, VOTER_NAMES, Voters, boot_time, count, eventually, since, throughout,
 };
@@ -185,6 +186,34 @@ fn pause_resumed_before_work_stops_exits_75() {
     assert_eq!(quorate("resume", &voters, &[]).code, Some(0));
     let paused = paused.join().unwrap();
     assert!(paused.code == Some(75) && paused.err.contains("somebody has ended the pause"), "{paused:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn pause_that_expires_while_nobody_leads_exits_75() {
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    // The command needs more than five round trips.
+    let slow = |server: &LocalServer| Forwarder::slow(server.port(), Duration::from_millis(100));
+    let links: Vec<_> = voters.servers.iter().map(slow).collect();
+    let urls = VOTER_NAMES.into_iter().zip(links.iter().map(Forwarder::url)).collect::<Vec<_>>();
+    let paused = run_cli(cli_command_at("pause", urls, &["--for=1s"]));
+    assert!(paused.code == Some(75) && paused.err.contains("the pause has already ended"), "{paused:?}");
+}
+
+#[test]
+fn pause_that_is_resumed_after_work_stops_exits_75() {
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let (worker, directory) = start_slow_stopping_leader("worker", &voters, LONG_TTL);
+    let all = |command, more: &[&str]| process::quorate(&[&[command, "--all"], more].concat(), voters.urls());
+    let mut pause = process::Process(all("pause", &["--for=1h"]).stdout(Stdio::null()).spawn().unwrap());
+    eventually("it is being stopped", || count(&worker.log(), "handing over") == 1);
+
+    pause.signal(Signal::SIGSTOP);
+    std::fs::write(directory.path().join("stop"), "").unwrap();
+    worker.terminate();
+    assert_eq!(run_cli(all("resume", &[])).code, Some(0));
+    pause.signal(Signal::SIGCONT);
+    assert_eq!(pause.wait().unwrap().code(), Some(75));
 }
 
 #[test]

@@ -131,6 +131,11 @@ pub enum PauseError {
         /// The elections that still have a leader, and those leaders, as text.
         remaining_leaders: String,
     },
+    /// The work has stopped, but the pause is no longer in force.
+    #[error(
+        "the pause has already ended, so the work may run again. Unless somebody has resumed it, give a longer `--for`"
+    )]
+    AlreadyEnded,
     /// The pause is in force, but a leader has not stopped within the time allowed for stopping work.
     #[error(
         "still led: {remaining_leaders}. The work does not stop, or it is a lock: stop it there. \
@@ -166,7 +171,8 @@ pub enum PauseError {
 ///
 /// # Errors
 ///
-/// If the pause cannot be stored, or a leader may still be running when the wait ends.
+/// If the pause cannot be stored, if a leader may still be running when the wait ends, or if the pause has
+/// ended by then.
 pub async fn pause(
     config: &Config,
     PauseOptions { all, is_dry_run }: PauseOptions,
@@ -229,6 +235,10 @@ pub async fn pause(
 
     let leader = leaders.into_iter().next();
     let candidates = RosterStore::for_leader(&client.note_store, leader.as_ref()).await.candidates().await;
+    // The last poll and that read can each take a voter timeout.
+    if !is_dry_run && !clock::now().at.is_before(ends) {
+        return Err(PauseError::AlreadyEnded);
+    }
     Ok(PauseReport {
         election: election.map(str::to_owned),
         is_dry_run,

@@ -45,11 +45,11 @@ pub(super) async fn wait_until_leaderless(
         }
 
         let took = clock::now().at.observer_elapsed(begun);
+        let has_ended = stored == StoredPause::Ended;
         if pending.is_done() {
-            return Ok(took);
+            return if has_ended { Err(PauseError::AlreadyEnded) } else { Ok(took) };
         }
 
-        let has_ended = stored == StoredPause::Ended;
         if stored == StoredPause::BelowQuorum && took >= timeout {
             return Err(PauseError::LeaderUnknown);
         }
