@@ -129,6 +129,62 @@ fn failed_job_retries_immediately_and_success_blocks_other_cluster() {
     assert_eq!(fixture.read_file("runs"), "ran\n");
 }
 
+/// The name that a `CronJob` gives to the Job that was due so many minutes ago.
+fn scheduled_job(minutes_ago: u64) -> String {
+    format!("report-{}", quorate_host::clock::now().wall_us / 60_000_000 - minutes_ago)
+}
+
+/// Runs a pod of the Job until its lease is released. Returns whether it has run the command, and its log.
+fn run_pod(fixture: &ExecFixture, job: &str, cluster: &str) -> (bool, String) {
+    let pod = pod(fixture, &format!("{job}-x2x7k"), cluster, "true");
+    let has_run = || count(&pod.log(), "keeping the lease") == 1;
+    eventually("it has run or skipped the command", || has_run() || count(&pod.log(), "not elected") == 1);
+    let has_run = has_run();
+    let (code, log) = if has_run { pod.terminate() } else { pod.wait_for_exit() };
+    assert_eq!(code, Some(0), "{log}");
+    (has_run, log)
+}
+
+#[test]
+fn late_pod_skips_run_that_job_of_same_name_has_completed() {
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let (earlier, later) = (scheduled_job(29 * 24 * 60), scheduled_job(0));
+    assert!(run_pod(&fixture, &earlier, "east-1").0);
+    assert!(run_pod(&fixture, &later, "east-2").0);
+    // The last is the replacement of a pod that was evicted during its hold.
+    for (job, uid) in [(&earlier, "west-1"), (&later, "west-2"), (&later, "east-2")] {
+        let (has_run, log) = run_pod(&fixture, job, uid);
+        assert!(!has_run && log.contains("has completed this run") && !log.contains("WARN"), "{log}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn late_pod_runs_after_failure_and_for_job_that_no_schedule_has_named() {
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let job = scheduled_job(0);
+    assert_eq!(pod(&fixture, &format!("{job}-bcdfg"), "east", "exit 7").wait_for_exit().0, Some(7));
+    assert!(run_pod(&fixture, &job, "west").0);
+    for job in ["report", "report-20270104", "report-202701040200", &scheduled_job(31 * 24 * 60)] {
+        assert!(run_pod(&fixture, job, "first").0 && run_pod(&fixture, job, "second").0, "{job}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn late_pod_runs_with_warning_if_history_is_unreadable() {
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let job = scheduled_job(0);
+    assert!(run_pod(&fixture, &job, "east").0);
+    for server in &fixture.voters.servers {
+        for key in server.command(&["KEYS", "*:history:*"]).unwrap().lines() {
+            server.command(&["SET", key, "not a hash"]).unwrap();
+        }
+    }
+    let (has_run, log) = run_pod(&fixture, &job, "west");
+    assert!(has_run && log.contains("this pod may repeat a completed run"), "{log}");
+}
+
 #[test]
 #[ignore = "slow"]
 fn job_retry_waits_for_lease_of_previous_pod() {

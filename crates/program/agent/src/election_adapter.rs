@@ -22,6 +22,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use crate::exec::acquire::{self, Contender};
+use crate::exec::reads_history_first;
 
 /// An election of this process, as the supervisor's [`Election`].
 pub struct LocalElection {
@@ -57,6 +58,9 @@ impl LocalElection {
     /// Records that the election runs this command. To be called before the election begins.
     pub(crate) fn register_command(&self, plan: &CommandPlan) {
         self.handle.report(WorkEvent::CommandExpected);
+        if reads_history_first(plan.acquire, &self.handle) {
+            self.control.stop_campaigning();
+        }
         plan.initial_reports().for_each(|report| self.report(report));
     }
 }

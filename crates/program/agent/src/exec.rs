@@ -27,6 +27,7 @@ use quorate_supervisor::{isolation, processes, protections};
 pub use self::acquire::{Contender, wait_for_acquire_failure};
 pub use self::child::ChildArguments;
 use self::extension::SingleCommand;
+pub(crate) use self::other_runs::reads_history_first;
 use self::settings::watchdog;
 pub use self::settings::{CommandKind, ExecSettings, RolloutSettings};
 pub use self::validation::validate;

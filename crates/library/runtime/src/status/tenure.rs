@@ -64,6 +64,13 @@ pub struct Tenure {
 }
 
 impl Tenure {
+    /// Whether the leadership ended after its job had succeeded.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_completed(&self) -> bool {
+        self.ended.as_deref() == Some(JobEnd::Completed.word())
+    }
+
     /// Whether the leadership ended because its work failed.
     #[doc(hidden)]
     #[must_use]

@@ -168,7 +168,7 @@ fn should_give_up(
     let waits_for_voters = matches!(acquire, Acquire::Once { .. }) && waited < MAX_QUORUM_OUTAGE.min(2 * ttl);
 
     let should_give_up = is_taken
-        || others.holder().is_some()
+        || others.has_found_other_run()
         || is_past_max_wait
         || has_polled_voters && (snapshot.phase == Phase::Paused || !may_recover)
         || has_waited_half_ttl
@@ -197,6 +197,7 @@ fn report_not_elected(
         if snapshot.pause.is_some() { None } else { others.log_obstacle(snapshot.leader.is_some()) };
     let obstacle = other_run_obstacle.unwrap_or_else(|| log_obstacle(handle, &snapshot, wait, now));
     if obstacle == NotElectedReason::Holder
+        && !others.is_completed()
         && let Some(leader) = snapshot.leader.as_ref().or(others.holder())
         && let Some(age) = age_of_earlier_run(leader.term, start_wall_us, hold)
     {

@@ -9,14 +9,18 @@
 //!
 //! A lease that had expired before this process began starts no such check: the operator is running a crashed
 //! job again.
+//!
+//! The pod of a `CronJob` knows which run it is for, however late it starts. It reads the history before its
+//! campaign, and skips a run that has been completed.
 
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use quorate_config::once::NumberedJob;
 use quorate_host::{clock, task};
 use quorate_proto::{Moment, Now, Term, Timing, whole_ms};
 use quorate_redis::VoterErrorKind;
-use quorate_runtime::{HolderInfo, Leader, Phase, Rival, Tenure, VoterStanding, rfc3339};
+use quorate_runtime::{ElectionHandle, HolderInfo, Leader, Phase, Rival, Tenure, VoterStanding, rfc3339};
 use quorate_steering::{NoteStore, read_history, unreadable_voters};
 use quorate_supervisor::gate::runner::{Acquire, NotElectedReason};
 use tokio::task::JoinHandle;
@@ -27,6 +31,14 @@ use super::acquire::{Contender, acquire_timeout, is_earlier_pod_of_own_job};
 const MIN_QUORUM_OUTAGE: Duration = Duration::from_secs(1);
 /// The interval between reads of the history. A leader writes its entry 300 ms after its election.
 const HISTORY_READ_INTERVAL: Duration = Duration::from_millis(200);
+/// Until when after its start the pod of a `CronJob` repeats a read of the history that has failed, or that
+/// lacks the end of its run. A leader writes that end just after its release.
+const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Whether the campaign must be stopped before the election begins. [`DuplicateRunDetector`] then starts it.
+pub(crate) fn reads_history_first(acquire: Acquire, handle: &ElectionHandle) -> bool {
+    matches!(acquire, Acquire::Once { .. }) && NumberedJob::of(&handle.candidate_info().identity).is_some()
+}
 
 /// Tracks whether another host has taken the current run of the job.
 pub(super) struct DuplicateRunDetector {
@@ -45,6 +57,8 @@ pub(super) struct DuplicateRunDetector {
 }
 
 enum State {
+    /// The campaign has not begun, because the history may show that this pod's Job has been completed.
+    ReadingHistoryFirst,
     Campaigning,
     /// The campaign is suspended until the history shows that no other host has taken this run.
     Suspended {
@@ -55,6 +69,8 @@ enum State {
         holder: Box<Leader>,
         may_be_incomplete: bool,
     },
+    /// A pod of a Job with the same name has completed this run.
+    Completed(Box<Tenure>),
 }
 
 enum History {
@@ -65,12 +81,17 @@ enum History {
 
 impl DuplicateRunDetector {
     pub(super) fn new(contender: Contender, acquire: Acquire, started_at: Now, hold: Duration) -> Self {
+        let state = if reads_history_first(acquire, &contender.handle) {
+            State::ReadingHistoryFirst
+        } else {
+            State::Campaigning
+        };
         Self {
             contender,
             acquire,
             started_at,
             hold,
-            state: State::Campaigning,
+            state,
             has_seen_live_lease: false,
             term_expired_at_start: None,
             holder_missing_from_history: None,
@@ -84,6 +105,16 @@ impl DuplicateRunDetector {
         if let State::TakenByOther { holder, .. } = &self.state { Some(holder) } else { None }
     }
 
+    /// Whether the history shows that this pod's scheduled run has been completed.
+    pub(super) fn is_completed(&self) -> bool {
+        matches!(self.state, State::Completed(_))
+    }
+
+    /// Whether another host has taken or completed the current run of the job.
+    pub(super) fn has_found_other_run(&self) -> bool {
+        self.holder().is_some() || self.is_completed()
+    }
+
     pub(super) fn is_history_unreadable(&self) -> bool {
         matches!(self.state, State::Suspended { is_history_unreadable: true })
     }
@@ -93,7 +124,7 @@ impl DuplicateRunDetector {
     pub(super) fn update(&mut self) {
         let now = clock::now().at;
         let handle = self.contender.handle.clone();
-        if !acquire_timeout(self.acquire).is_zero() || self.holder().is_some() || handle.holds(now) {
+        if !acquire_timeout(self.acquire).is_zero() || self.has_found_other_run() || handle.holds(now) {
             return;
         }
 
@@ -129,6 +160,11 @@ impl DuplicateRunDetector {
         }
 
         let history = self.poll_history_task(now);
+        let completed = self.runs_of_same_schedule(history.as_ref()).find(|run| run.has_completed()).cloned();
+        if let Some(run) = completed {
+            self.state = State::Completed(Box::new(run));
+            return;
+        }
         let is_leading = |holder: &Leader| {
             let Some(History::Read(tenures)) = &history else { return false };
             tenures.iter().any(|tenure| {
@@ -141,11 +177,13 @@ impl DuplicateRunDetector {
         if let Some(rival) = live.clone().find(|rival| rival.has_renewed || is_leading(&rival.holder)) {
             return self.skip_run(rival.holder.clone(), false);
         }
-        if let (State::Suspended { .. }, Some(history)) = (&self.state, history) {
-            self.resume_or_skip_run(history, &rivals, waited);
+        match (&self.state, history) {
+            (State::ReadingHistoryFirst, Some(history)) => self.begin_campaign_after(&history, waited),
+            (State::Suspended { .. }, Some(history)) => self.resume_or_skip_run(history, &rivals, waited),
+            _ => {}
         }
 
-        let is_in_doubt = matches!(self.state, State::Suspended { .. })
+        let is_in_doubt = matches!(self.state, State::ReadingHistoryFirst | State::Suspended { .. })
             || live.next().is_some() && handle.leader(now).is_none();
         if is_in_doubt && has_quorum && self.history_task.is_none() && !now.is_before(self.next_history_read)
         {
@@ -163,8 +201,31 @@ impl DuplicateRunDetector {
             && !is_earlier_pod_of_own_job(&self.contender.handle, leader.identity.as_deref())
     }
 
+    /// The leaderships of Jobs with the name of this pod's Job, if a `CronJob` has scheduled that.
+    fn runs_of_same_schedule<'a>(&'a self, history: Option<&'a History>) -> impl Iterator<Item = &'a Tenure> {
+        let tenures = if let Some(History::Read(tenures)) = history { tenures.as_slice() } else { &[] };
+        let own = NumberedJob::of(&self.contender.handle.candidate_info().identity)
+            .filter(|job| job.is_scheduled(self.started_at.wall_us));
+        tenures.iter().filter(move |tenure| own.is_some() && NumberedJob::of(&tenure.identity) == own)
+    }
+
+    /// Begins the campaign, unless another read may still show a completed run.
+    fn begin_campaign_after(&mut self, history: &History, waited: Duration) {
+        let is_unsettled = matches!(history, History::NoQuorum)
+            || self.runs_of_same_schedule(Some(history)).any(|run| run.ended.is_none());
+        if is_unsettled && waited < FIRST_READ_TIMEOUT {
+            return;
+        }
+        if !matches!(history, History::Read(_)) {
+            tracing::warn!(election = %self.contender.handle.candidate_info().election,
+                "the history cannot be read, so this pod may repeat a completed run; `quorate history` says why");
+        }
+        self.state = State::Campaigning;
+        self.contender.control.campaign();
+    }
+
     fn suspend_campaign(&mut self) {
-        if matches!(self.state, State::Campaigning) {
+        if !matches!(self.state, State::Suspended { .. }) {
             self.contender.control.stop_campaigning();
         }
         self.state = State::Suspended { is_history_unreadable: false };
@@ -271,12 +332,17 @@ impl DuplicateRunDetector {
                     "not elected: another candidate has taken this run, and may not have finished it; see `quorate history`");
                 Some(NotElectedReason::Other)
             }
+            State::Completed(run) => {
+                tracing::info!(%election, leader = run.identity, term = run.term,
+                    "not elected: a Job of the same name has completed this run");
+                Some(NotElectedReason::Holder)
+            }
             State::Suspended { is_history_unreadable: true } => {
                 tracing::warn!(%election, "not elected: another host may have run the job while the voters were \
                     unreachable, and the history cannot be read; `quorate history` says why");
                 Some(NotElectedReason::NoQuorum)
             }
-            State::Campaigning | State::Suspended { .. } => None,
+            State::ReadingHistoryFirst | State::Campaigning | State::Suspended { .. } => None,
         }
     }
 }
