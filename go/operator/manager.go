@@ -55,8 +55,7 @@ func AlsoHoldLease() Option {
 // NewManager is like ctrl.NewManager, but Quorate elects the leader. options.LeaderElectionID names the election.
 //
 // Leader election is always on, regardless of options.LeaderElection. The other leader election options apply only with
-// [AlsoHoldLease]. Controller.EnableWarmup defaults to true, so that a standby has warm caches. A standby therefore
-// runs its sources, predicates and event handlers. Only Reconcile waits for the election.
+// [AlsoHoldLease].
 //
 // For development, set QUORATE_NO_AGENT=true to skip the election. The manager then needs no agent, starts immediately
 // with term 0, and logs a warning. Setting the variable in a pod, or with an agent configured, is an error.
@@ -149,7 +148,6 @@ func (m *electedManager) overrideOptions(options manager.Options) manager.Option
 	options.LeaseDuration, options.RenewDeadline, options.RetryPeriod = ptr.To(2*never), ptr.To(never), ptr.To(time.Hour)
 	// Without a timeout, the inner Start returns only after all runnables have returned.
 	options.GracefulShutdownTimeout = ptr.To(time.Duration(-1))
-	options.Controller.EnableWarmup = cmp.Or(options.Controller.EnableWarmup, ptr.To(true))
 	userBaseContext := options.BaseContext
 	if userBaseContext == nil {
 		userBaseContext = context.Background

@@ -71,6 +71,8 @@ func newManager() (ctrl.Manager, error) {
 		Cache:            cache.Options{DefaultNamespaces: map[string]cache.Config{*namespace: {}}, DefaultLabelSelector: counters},
 		Metrics:          metrics.Options{BindAddress: "0"},
 	}
+	// Its sources only read, so a standby may fill its caches.
+	options.Controller.EnableWarmup = new(true)
 	switch *electBy {
 	case "quorate":
 		return operator.NewManager(config, options)
@@ -80,7 +82,6 @@ func newManager() (ctrl.Manager, error) {
 	case "lease":
 		options.LeaderElectionNamespace = *namespace
 		options.LeaderElection, options.LeaderElectionReleaseOnCancel = true, true
-		options.Controller.EnableWarmup = new(true)
 		return ctrl.NewManager(config, options)
 	}
 	return nil, fmt.Errorf("--elect-by=%s: must be quorate, lease or both", *electBy)

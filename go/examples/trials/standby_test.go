@@ -40,13 +40,13 @@ func TestStandbyRunsSourcesAndHandlersOnlyWithWarmup(t *testing.T) {
 	t.Parallel()
 	ctrl.SetLogger(logr.Discard())
 	for name, c := range map[string]struct{ ofManager, ofController *bool }{
-		"by default":             {},
-		"off for the manager":    {ofManager: new(false)},
-		"off for one controller": {ofController: new(false)},
+		"by default":            {},
+		"on for the manager":    {ofManager: new(true)},
+		"on for one controller": {ofController: new(true)},
 	} {
 		t.Run(name, func(test *testing.T) {
 			t := newTrial(test)
-			isWarm := c.ofManager == nil && c.ofController == nil
+			isWarm := c.ofManager != nil || c.ofController != nil
 			other, err := quorate.New(quorate.Config{Socket: voters.StartAgent(t, t.name+"-leader").Socket})
 			testbed.Check(t, err)
 			leader, err := other.Campaign(t.Context(), t.name)
