@@ -80,3 +80,13 @@ fn postgresql_claim_succeeds_after_leader_is_cut_off_in_transaction() {
     let claim = format!("SET lock_timeout = '40s'; {}", sql("UPDATE leader", "11"));
     assert!(database.psql(&["-c", &claim]), "the former leader still locks the fence");
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn postgresql_payment_with_idempotency_key_is_stored_once() {
+    let guide = fs::read_to_string("docs/libraries/fencing.md").unwrap();
+    let pay = guide[guide.find("CREATE TABLE IF NOT EXISTS payment").unwrap()..].split('`').next().unwrap();
+    let database = Postgres::start();
+    assert!(database.psql(&["-c", pay]) && database.psql(&["-c", pay]));
+    assert!(database.psql(&["-c", "DO $$ BEGIN ASSERT (SELECT sum(cents) FROM payment) = 9900; END $$"]));
+}
