@@ -5,7 +5,6 @@ mod checks;
 mod images;
 mod reuse;
 mod values;
-mod wrapping;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -16,14 +15,13 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use clap::{ArgGroup, Args, ValueEnum};
 use quorate_host::files;
-use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters};
+use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters, default_image};
 use quorate_registry::Registries;
 
 use super::registry_flags::RegistryFlags;
 use super::{Exit, output};
 use reuse::FlagSettingsSource;
-use values::{ShellWords, name, secret, words};
-use wrapping::WrappingFlags;
+use values::{ShellWords, image, name, secret, words};
 
 /// The maximum input size: several times the manifests of the largest charts with their custom resources.
 const INPUT_LIMIT_BYTES: u64 = 64 << 20;
@@ -69,8 +67,22 @@ pub(super) struct InjectArguments {
     /// Change only this workload. May be repeated [default: all]
     #[arg(long, value_name = "[KIND/]NAME")]
     only: Vec<String>,
-    #[command(flatten)]
-    wrapping: WrappingFlags,
+    #[arg(long, help = format!("Quorate's image [default: {}]", default_image()), value_parser = image)]
+    image: Option<String>,
+    /// Add this Secret to the pods, to pull Quorate's image. May be repeated
+    #[arg(long, value_name = "NAME", value_parser = name)]
+    image_pull_secret: Vec<String>,
+    /// When Quorate's image is pulled [default: Kubernetes chooses by the tag]
+    #[arg(long, value_name = "POLICY", value_parser = ["Always", "IfNotPresent", "Never"])]
+    image_pull_policy: Option<String>,
+    /// Let the pods of a new revision be Ready without a trial of its work
+    #[arg(long)]
+    no_trials: bool,
+    #[arg(
+        long,
+        help = "Run a Job or CronJob in only one of the clusters that start it within 30s, as `quorate exec --once` does"
+    )]
+    once: bool,
     /// exec: run the container's command only while leading; sidecar: add a candidate that the work must ask;
     /// agent: add an agent, which holds leases of any name for the containers [default: exec]
     #[arg(long, value_enum)]
@@ -201,11 +213,6 @@ pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
     for report in &changed.reports {
         output::print_error(&report.to_string());
     }
-    if !arguments.remove
-        && let Some(warning) = arguments.wrapping.warning()
-    {
-        output::print_error(&warning);
-    }
     if changed.reports.is_empty() {
         output::print_error(
             "nothing changed: the input has no Deployment, StatefulSet, DaemonSet, Job or CronJob",
@@ -260,10 +267,9 @@ impl InjectArguments {
             },
             secrets: BTreeMap::from_iter(self.secret.clone()),
             trust_servers: self.trust_servers.clone(),
-            image: self.wrapping.image().to_owned(),
-            pull_policy: self.wrapping.image_pull_policy.clone(),
-            pull_secrets: self.wrapping.image_pull_secret.clone(),
-            wrapping: self.wrapping.wrapping(),
+            image: self.image.clone().unwrap_or_else(|| default_image().into()),
+            pull_policy: self.image_pull_policy.clone(),
+            pull_secrets: self.image_pull_secret.clone(),
             mode: match if self.agent { ModeFlag::Agent } else { self.mode.unwrap_or(ModeFlag::Exec) } {
                 ModeFlag::Agent => Mode::Agent,
                 ModeFlag::Exec => Mode::Exec,
@@ -285,26 +291,17 @@ impl InjectArguments {
             images: BTreeMap::new(),
             port: self.port,
             converts_probes: !self.no_health,
-            allows_trials: !self.wrapping.no_trials,
+            allows_trials: !self.no_trials,
             options: health.chain(options).collect(),
             variables: Vec::new(),
             validate_handler: checks::validate_handler,
         };
 
-        if self.wrapping.once && !settings.is_once() {
+        if self.once && !settings.is_once() {
             settings.options.push("--once".into());
-        }
-        // Add `--allow-single-voter` for any custom image: Quorate before 0.4.0 needs the flag, and a tag
-        // need not show the version.
-        if self.voter.len() == 1
-            && !self.wrapping.has_default_image()
-            && !settings.has_option("--allow-single-voter")
-        {
-            settings.options.push("--allow-single-voter".into());
         }
 
         self.refuse_conflicts(&settings)?;
-        self.wrapping.refuse_newer_options(&settings)?;
         settings.options.extend(former);
 
         let flags = self.candidate_flags(&settings)?;

@@ -91,13 +91,12 @@ fn injected_agent_loads_sentinel_and_cluster_urls() {
 }
 
 #[test]
-fn single_voter_url_is_compatible_with_older_image() {
-    let written = |flags: &[&str]| {
-        inject(WORKLOAD.as_bytes(), &[&["--command=/entry", "--image=quorate:0.3.0"], flags].concat()).stdout
-    };
+fn single_voter_is_written_alike_with_and_without_default_name() {
+    let written =
+        |flags: &[&str]| inject(WORKLOAD.as_bytes(), &[&["--command=/entry"], flags].concat()).stdout;
     let plain = written(&["--voter=redis://one?db=1"]);
     assert!(!plain.is_empty());
-    assert_eq!(plain, written(&["--voter=a=redis://one?db=1", "--options=--allow-single-voter"]));
+    assert_eq!(plain, written(&["--voter=a=redis://one?db=1"]));
 }
 
 /// If `inject` printed part of the manifests, `kubectl` would apply that part.
@@ -125,21 +124,7 @@ fn invalid_flags_are_refused_without_printing_manifests() {
         (&["--release=leader", "--election= a"], 2, "election"),
         (&["--release=leader", "--agent", "--traffic=leader"], 2, "cannot be combined with an agent"),
         (&["--release=leader", "--election=shard-{0..3}", "--traffic=leader"], 2, "many elections"),
-        (&["--release=leader", "--wrapping=0.1", "--traffic=leader"], 2, "needs Quorate 0.2.0"),
-        (&["--release=leader", "--image=quorate:0.2.0", "--options=--trials 3"], 2, "needs Quorate 0.3.0"),
-        (&["--release=leader", "--image=quorate:0.2.0", "--wrapping=0.3"], 2, "has the tag 0.2.0"),
-        (&["--release=leader", "--image=quorate:0.1.0", "--options=--on-exit restart"], 2, "tag 0.1.0"),
-        (&["--release=leader", "--wrapping=0.2", "--options=--on-exit=restart"], 2, "needs Quorate 0.3.0"),
-        (&["--release=leader", "--wrapping=0.2", "--options=--children-timeout=1s"], 2, "--wrapping 0.2"),
-        (
-            &[
-                "--release=leader",
-                "--wrapping=0.2",
-                r#"--options=--startup-probe '{"grpc":{"port":1,"mode":"TLS"}}'"#,
-            ],
-            2,
-            "grpc.mode in --startup-probe",
-        ),
+        (&["--release=leader", "--wrapping=0.6"], 2, "unexpected argument '--wrapping'"),
         (&["--release=leader", "--insecure-registry=registry/path"], 2, "without a path"),
     ] {
         let output = inject(format!("{{\"kind\": \"Service\"}}\n{WORKLOAD}").as_bytes(), flags);

@@ -96,9 +96,7 @@ fn suggested_command_hides_secrets() {
 #[test]
 fn suggested_command_omits_invalid_or_harmful_flags() {
     let served = json!([deployment("a", 2), service("a")]);
-    for flag in ["--wrapping=0.1", "--mode=sidecar"] {
-        assert_eq!(suggested_command(&run(&served, &[flag])), None, "{flag}");
-    }
+    assert_eq!(suggested_command(&run(&served, &["--mode=sidecar"])), None);
     let mut labelled = served.clone();
     labelled[0]["spec"]["template"]["metadata"]["labels"]["quorate.dev/role"] = "own".into();
     let mut running = deployment("a", 1);
@@ -116,7 +114,7 @@ fn suggested_command_omits_invalid_or_harmful_flags() {
 }
 
 #[test]
-fn leader_readiness_adds_argo_annotation_except_for_older_images() {
+fn leader_readiness_adds_argo_annotation_reversibly() {
     const KEY: &str = "argocd.argoproj.io/ignore-healthcheck";
     let object = |output: Output| serde_json::from_slice::<Value>(&output.stdout).unwrap();
     let removed = |input: &Value| object(inject(input.to_string().as_bytes(), &["--remove"]));
@@ -125,28 +123,12 @@ fn leader_readiness_adds_argo_annotation_except_for_older_images() {
     assert_eq!(injected["metadata"]["annotations"][KEY], "true");
     assert_eq!(removed(&injected), original);
     assert_eq!(object(run(&injected, &[]))["metadata"], original["metadata"]);
-    for older in ["--image=quorate:0.3.0", "--wrapping=0.3", "--image=quorate:0.2.0", "--wrapping=0.1"] {
-        assert_eq!(
-            object(run(&original, &["--readiness=leader", older]))["metadata"],
-            original["metadata"],
-            "{older}"
-        );
-    }
     for own in ["true", "false"] {
         original["metadata"]["annotations"] = json!({KEY: own});
         let injected = object(run(&original, &["--readiness=leader"]));
         assert_eq!(injected["metadata"], original["metadata"]);
         assert_eq!(removed(&injected), original);
     }
-}
-
-/// Version 0.3.0 accepted this, and the pods run if the image is new enough.
-#[test]
-fn wrapping_0_1_passes_newer_option_with_warning() {
-    let output =
-        run(&deployment("a", 2), &["--wrapping=0.1", "--image=quorate:own", "--options=--on-exit=restart"]);
-    assert!(String::from_utf8_lossy(&output.stdout).contains("--on-exit=restart"));
-    assert!(stderr_text(&output).contains("needs an image that knows it"), "{}", stderr_text(&output));
 }
 
 #[test]

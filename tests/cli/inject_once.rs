@@ -62,8 +62,6 @@ fn once_flag_refuses_unsuitable_workloads_and_options() {
         (job(json!({})), "--options=--identity a", "remove --identity"),
         (job(json!({})), "--election=a-{0..3}", "many elections"),
         (job(json!({})), "--mode=sidecar", "--mode exec"),
-        (job(json!({})), "--wrapping=0.1", "0.3.0"),
-        (job(json!({})), "--image=quorate:0.2.0", "0.3.0"),
     ] {
         let refusal = try_inject(&object, &["--release=leader", "--once", flag]).unwrap_err();
         assert!(refusal.contains(message), "{refusal}");

@@ -121,7 +121,7 @@ fn with_grpc_probe() -> Value {
 }
 
 #[test]
-fn image_upgrade_replaces_tcp_check_with_full_probe() {
+fn grpc_probe_becomes_health_probe_reversibly() {
     let original = with_grpc_probe();
     for mode in [
         "--mode=sidecar",
@@ -129,27 +129,20 @@ fn image_upgrade_replaces_tcp_check_with_full_probe() {
         "--command=work|--options=--promote up --demote down",
     ] {
         let flags = format!("--release=leader|--container=work|{mode}");
-        let (old, _) = injected(&original, &format!("{flags}|--image=own:old|--wrapping=0.2"));
-        let (new, report) = injected(&original, &format!("{flags}|--image=own:new"));
-        assert!(old.to_string().contains("--health-tcp="), "{old}");
-        assert!(new.to_string().contains("--health-probe=") && !report.contains("only opens"), "{new}");
-        assert_eq!(injected(&old, "--reuse-values|--image=own:new").0, new);
-        for object in [old, new] {
-            assert_eq!(injected(&object, "--reuse-values").0, object);
-            assert_eq!(injected(&object, "--remove").0, original);
-        }
+        let (once, report) = injected(&original, &flags);
+        assert!(once.to_string().contains("--health-probe=") && !report.contains("only opens"), "{once}");
+        assert_eq!(injected(&once, "--reuse-values").0, once);
+        assert_eq!(injected(&once, "--remove").0, original);
     }
 }
 
 #[test]
-fn user_health_probe_is_reused_and_needs_new_image() {
+fn user_health_probe_is_reused() {
     let flags =
         r#"--release=leader|--container=work|--mode=sidecar|--options=--health-probe '{"grpc":{"port":81}}'"#;
     let (once, _) = injected(&with_grpc_probe(), flags);
     assert!(once.to_string().contains("--probe-host=$(POD_IP)"), "{once}");
     assert_eq!(injected(&once, "--reuse-values").0, once);
-    let older = inject(once.to_string().as_bytes(), &["--reuse-values", "--image=quorate:0.2.0"]);
-    assert!(stderr_text(&older).contains("--health-probe needs Quorate 0.3.0"), "{older:?}");
 }
 
 proptest! {
@@ -165,7 +158,7 @@ proptest! {
             format!("{OWN_VOTERS}|--trust-servers=data|--former-voter=x=redis://x|--options=--allow-single-voter"),
         ]),
         mode in prop::sample::select(vec![
-            "--command=work a", "--command=work|--no-trials", "--command=work|--no-health", "--command=work|--wrapping=0.1",
+            "--command=work a", "--command=work|--no-trials", "--command=work|--no-health",
             "--command=work|--health-http=http://localhost:80/", "--command=work|--options=--health-interval 1s",
             "--command=work|--options=--promote up --demote down", "--command=work|--traffic=leader",
             "--mode=sidecar", "--mode=sidecar|--no-health", "--mode=sidecar|--readiness=leader|--election=a|--shared-election", "--agent",

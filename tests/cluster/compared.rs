@@ -68,14 +68,12 @@ const FAILED_TRIAL_HANDOVERS: RangeInclusive<usize> = 2..=2;
 
 /// The rows that take longest are among the first.
 #[rustfmt::skip]
-static ROWS: [Row; 16] = [
+static ROWS: [Row; 15] = [
     row("good",        unchanged,      "",                                 stories::good_release,                         ExpectedOutcome::Runs(2),     1..=1),
     row("crash",       unchanged,      "",                                 stories::crashing_release_and_its_verdict,     ExpectedOutcome::Crashing(1), FAILED_TRIAL_HANDOVERS),
     row("bad-config",  with_settings, "",                                 stories::mistake_in_a_config_map,              ExpectedOutcome::Crashing(1), FAILED_TRIAL_HANDOVERS),
     // The rollout deletes old standbys, never the leader.
     row("one-ready",   unchanged,      "--readiness leader",               stories::good_release_and_a_crashing_one,      ExpectedOutcome::Crashing(2), 3..=3),
-    // The second injection replaces the leader, and may replace the next one.
-    row("upgraded",    without_probe, "--wrapping 0.1",                   stories::new_injection_and_a_crashing_release, ExpectedOutcome::Crashing(1), 3..=4),
     row("never-ready", unchanged,      "--options '--trial-timeout 15s'",  stories::release_that_never_gets_ready,        ExpectedOutcome::Stalled(1),  FAILED_TRIAL_HANDOVERS),
     row("proxy",       with_proxy,    "--container work --options '--trial-timeout 15s'", stories::release_that_breaks_the_proxy, ExpectedOutcome::StalledByProxy(1), FAILED_TRIAL_HANDOVERS),
     row("rollback",    unchanged,      "",                                 stories::rollback,                             ExpectedOutcome::Runs(1),     FAILED_TRIAL_HANDOVERS),

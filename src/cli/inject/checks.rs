@@ -5,7 +5,7 @@ use std::os::fd::AsRawFd;
 use clap::Parser;
 use quorate_config::keys::{self, CONFIG_FILE_VARIABLE, ELECTION, FORMER_VOTERS};
 use quorate_config::{Environment, Flags, NameRequirement, load_with};
-use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters, Wrapping};
+use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters};
 use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook};
 use rustix::fs::{MemfdFlags, memfd_create};
 
@@ -34,10 +34,8 @@ impl InjectArguments {
         let mut voters = self.voter.iter().chain(&self.former_voter);
         let refusal = if is_sidecar && settings.has_option("--health-cmd") {
             "a sidecar has no shell, and cannot run --health-cmd: give --health-http"
-        } else if settings.is_once()
-            && (settings.mode != Mode::Exec || settings.wrapping == Wrapping::Version01)
-        {
-            "--once needs --mode exec, and the image and manifests of Quorate 0.3.0 or later"
+        } else if settings.is_once() && settings.mode != Mode::Exec {
+            "--once needs --mode exec"
         } else if settings.is_once()
             && (settings.has_option("--promote")
                 || self.election.as_ref().is_some_and(|name| name.contains('{')))

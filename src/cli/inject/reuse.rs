@@ -49,9 +49,11 @@ impl SettingsSource for FlagSettingsSource<'_> {
             Some(earlier) => arguments.reuse(earlier),
             None if arguments.has_voter_flags() => {}
             None => {
-                return Err("it has no injection whose settings could be reused: give --release or --voter, or choose \
-                            other workloads with --only"
-                    .into());
+                return Err(
+                    "it has no injection whose settings could be reused: give all flags, with --release or \
+                            --voter, or choose other workloads with --only"
+                        .into(),
+                );
             }
         }
         let settings = arguments.settings().map_err(|problem| match earlier {
@@ -76,7 +78,8 @@ impl InjectArguments {
     fn reuse(&mut self, earlier: &Settings) {
         self.reuse_voters(earlier);
         self.reuse_options(earlier);
-        self.wrapping.reuse(earlier);
+        self.reuse_image(earlier);
+        self.no_trials |= !earlier.allows_trials;
         self.mode.get_or_insert(match earlier.mode {
             Mode::Exec => ModeFlag::Exec,
             Mode::Sidecar => ModeFlag::Sidecar,
@@ -94,6 +97,14 @@ impl InjectArguments {
         let is_same_container = earlier.containers.is_empty() || self.container == earlier.containers;
         if self.command.is_none() && is_same_container && !earlier.command.is_empty() {
             self.command = Some(ShellWords(earlier.command.clone()));
+        }
+    }
+
+    fn reuse_image(&mut self, earlier: &Settings) {
+        self.image.get_or_insert_with(|| earlier.image.clone());
+        self.image_pull_policy = self.image_pull_policy.take().or_else(|| earlier.pull_policy.clone());
+        if self.image_pull_secret.is_empty() {
+            self.image_pull_secret.clone_from(&earlier.pull_secrets);
         }
     }
 

@@ -46,7 +46,8 @@ pub(super) fn words(line: &str) -> Result<ShellWords, String> {
     if words.is_empty() { Err("it is empty".into()) } else { Ok(ShellWords(words)) }
 }
 
-/// Adds the default name to a single unnamed voter, because Quorate images before 0.4.0 require a name.
+/// Adds the default name to a single unnamed voter. Injections compare their voters as text, so the two
+/// spellings would otherwise look like two elections.
 pub(super) fn with_default_voter_name(voters: &[String]) -> Vec<String> {
     match voters {
         [url] if url.split('=').next().is_some_and(|start| start.contains("://")) => {

@@ -21,7 +21,7 @@ pub fn slow_release(workload: &Workload<'_>) {
     workload.rolls_out_to(2);
 }
 
-pub fn crashing_release(workload: &Workload<'_>) {
+fn crashing_release(workload: &Workload<'_>) {
     workload.release(2, "crash");
     workload.stalls_at(2);
 }
@@ -116,19 +116,6 @@ pub fn good_release_and_a_crashing_one(workload: &Workload<'_>) {
     good_release(workload);
     workload.release(3, "crash");
     workload.stalls_at(3);
-}
-
-/// The manifest of version 0.1.0 has run with the present image until now.
-pub fn new_injection_and_a_crashing_release(workload: &Workload<'_>) {
-    if workload.has_quorate() {
-        let has_trials =
-            || workload.kubectl(&["get", &workload.object, "-o=jsonpath={.spec}"]).contains("--revision");
-        assert!(!has_trials());
-        workload.inject_again();
-        assert!(has_trials());
-        workload.rolls_out_to(1);
-    }
-    crashing_release(workload);
 }
 
 /// Runs a command at the server of a pod's work.

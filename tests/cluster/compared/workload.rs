@@ -81,22 +81,14 @@ impl<'a> Workload<'a> {
         if let Some(flags) = flags {
             let file = tempfile::NamedTempFile::new().unwrap();
             std::fs::write(&file, manifest.to_string()).unwrap();
-            workload.inject(&format!("cat {}", file.path().display()), flags);
+            let voters = EXTERNAL_VOTER_FLAGS.split(" --options").next().unwrap();
+            let path = file.path().display();
+            shared.terminal.run(&format!("cat {path} | quorate inject {voters} {flags} | kubectl apply -f -"));
         } else {
             shared.namespace.apply(&manifest.to_string());
         }
         workload.rolls_out_to(1);
         workload
-    }
-
-    fn inject(&self, source: &str, flags: &str) {
-        let voters = EXTERNAL_VOTER_FLAGS.split(" --options").next().unwrap();
-        self.shared.terminal.run(&format!("{source} | quorate inject {voters} {flags} | kubectl apply -f -"));
-    }
-
-    /// Injects the live object again, without flags.
-    pub fn inject_again(&self) {
-        self.inject(&format!("kubectl get {} -o yaml", self.object), "");
     }
 
     pub fn has_quorate(&self) -> bool {

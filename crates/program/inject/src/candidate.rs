@@ -68,7 +68,7 @@ pub(crate) fn add(
     refuse_taken_names(pod, &record.volumes)?;
     workload.pod_mut()?.volumes().append(volumes)?;
     pod::add_pull_secrets(workload, settings, &mut record, report)?;
-    if settings.is_supervised() {
+    if settings.mode == Mode::Exec {
         pod::allow_eviction(workload, &mut record)?;
     }
     if let Voters::Release { name, .. } = &settings.voters {
@@ -194,11 +194,7 @@ fn sidecar(parts: &PodParts, report: &mut Report) -> Value {
 
     // The kubelet probes the pod's IP address. An IPv6 address needs brackets, and `quorate run` also accepts
     // them for IPv4.
-    let host = if parts.settings.is_format_at_least_0_2() {
-        format!("[{}]", parts.pod_ip())
-    } else {
-        "localhost".into()
-    };
+    let host = format!("[{}]", parts.pod_ip());
     let mut derived = health::options(parts.work, parts.settings, &host, report);
     if handlers::has_probe_or_hook(&derived, parts.settings) {
         derived.push(("--probe-host", parts.pod_ip()));

@@ -1,5 +1,4 @@
-//! Recovers the settings of an earlier injection from the injected manifest, whichever Quorate version wrote
-//! it.
+//! Recovers the settings of an earlier injection from the injected manifest.
 //!
 //! The settings are not stored. Each argument of the candidate that an injection would not derive counts as
 //! an option of the user.
@@ -12,7 +11,7 @@ use crate::candidate::{self, CONTAINER_AND_PORT_NAME, RELEASE_LABEL, SHARED_ELEC
 use crate::record::InjectionRecord;
 use crate::views::{Container, View, Volume};
 use crate::workload::Workload;
-use crate::{Mode, Readiness, Report, Settings, Traffic, Voters, Wrapping, fields, health};
+use crate::{Mode, Readiness, Report, Settings, Traffic, Voters, fields};
 
 /// A workload with its candidate.
 struct InjectedWorkload<'a> {
@@ -20,8 +19,8 @@ struct InjectedWorkload<'a> {
     record: &'a InjectionRecord,
 }
 
-/// Recovers the settings of the workload's injection. Returns `None` if there is no injection, or if later
-/// edits have made it unrecognisable.
+/// Recovers the settings of the workload's injection. Returns `None` if there is no injection, or if it lacks
+/// parts that every injection has, as after later edits.
 pub(crate) fn recover(workload: &Workload) -> Option<Settings> {
     let mut original = workload.clone();
     let record = InjectionRecord::undo(&mut original).ok()??;
@@ -38,7 +37,6 @@ pub(crate) fn recover(workload: &Workload) -> Option<Settings> {
     }
 
     let words = injected.options();
-    settings.wrapping = detect_wrapping(&original, &settings, &words);
     let mut derived = derived_options(&original, &settings)?;
     if settings.mode == Mode::Sidecar {
         // Do not mistake `--probe-host` for a user's option: the injection adds it if the user gives
@@ -62,23 +60,7 @@ pub(crate) fn recover(workload: &Workload) -> Option<Settings> {
     if settings.has_option("--trust-servers") {
         settings.trust_servers = None;
     }
-
-    // Detect the manifest's Quorate version again: under `exec`, a probe becomes a health check only with the
-    // user's options, which are known now.
-    settings.wrapping = detect_wrapping(&original, &settings, &words);
     Some(settings)
-}
-
-/// Detects the Quorate version that the manifest was written for. Version 0.2.0 lacks `--health-probe`, so
-/// its manifests have another health check in that place.
-fn detect_wrapping(original: &Workload, settings: &Settings, words: &[String]) -> Wrapping {
-    let first_word =
-        |wrapping| derived_options(original, &Settings { wrapping, ..settings.clone() })?.into_iter().next();
-    let is_request = |word: &str| word.starts_with(health::PROBE_FLAG);
-    let is_older = words.first().is_some_and(|word| word.starts_with("--health-") && !is_request(word))
-        && first_word(settings.wrapping).is_some_and(|word| is_request(&word))
-        && first_word(Wrapping::Version02).as_ref() == words.first();
-    if is_older { Wrapping::Version02 } else { settings.wrapping }
 }
 
 /// The options that the candidate gets if the user gives none.
@@ -157,7 +139,11 @@ impl InjectedWorkload<'_> {
         let Self { record, .. } = self;
         let mode = self.mode();
         let image = self.added_container().image()?;
-        let is_version_0_1 = mode == Mode::Exec && !record.has_added_volume(candidate::STATE_VOLUME);
+        // An injection without this volume has no probes or trials either. That would look like the user's
+        // `--no-health` and `--no-trials`.
+        if mode == Mode::Exec && !record.has_added_volume(candidate::STATE_VOLUME) {
+            return None;
+        }
         let is_command_given = record.has_command_from_flag();
         let command = self.command().skip_while(|word| word != "--").skip(1);
         let is_default_election = record.is_agent() || record.election == self.workload.default_election();
@@ -173,7 +159,6 @@ impl InjectedWorkload<'_> {
                 .filter(|policy| *policy != default_pull_policy(image))
                 .map(Into::into),
             pull_secrets: record.pull_secrets.clone(),
-            wrapping: if is_version_0_1 { Wrapping::Version01 } else { Wrapping::Current },
             mode,
             readiness: if self.env_value("QUORATE_READINESS") == Some("leader") {
                 Readiness::Leader

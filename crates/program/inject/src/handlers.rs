@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::record::InjectionRecord;
 use crate::views::{Container, ContainerMut, ContainerPort, Handler, HandlerKind};
-use crate::{Refusal, Report, Settings, Wrapping, fields, health, other_containers};
+use crate::{Refusal, Report, Settings, fields, health, other_containers};
 use supported::SupportedHandler;
 
 /// Flags with their values.
@@ -128,7 +128,7 @@ fn handlers_to_options(
         let Some(handler) = work.handler(kind) else { continue };
         let flag = kind.flag();
 
-        match handler_json(kind, handler, work, settings) {
+        match handler_json(kind, handler, work) {
             _ if settings.has_option(flag) => report.change(format!("{flag} replaces its {kind}")),
             Ok((json, warnings)) => {
                 (settings.validate_handler)(flag, &json).map_err(|problem| Refusal::InvalidHandler {
@@ -186,14 +186,8 @@ pub(crate) fn handler_json(
     kind: HandlerKind,
     handler: Handler,
     work: Container,
-    settings: &Settings,
 ) -> Result<(String, Vec<String>), Unsupported> {
-    let mut known = SupportedHandler::of(handler, kind.is_probe())?;
-    if settings.wrapping < Wrapping::Version03 {
-        known.downgrade_for_0_2();
-    }
-
-    let SupportedHandler { mut handler, warnings } = known;
+    let SupportedHandler { mut handler, warnings } = SupportedHandler::of(handler, kind.is_probe())?;
     let action = action_key(&handler).ok_or(Unsupported::NoAction)?;
     if let Some(port) = handler.get_mut(action).and_then(|action| action.get_mut("port")) {
         *port = port_number(port, work)?.into();

@@ -1,5 +1,5 @@
-//! Turns a probe of the work into options for Quorate's health checks: for a sidecar, with `--promote` or a
-//! `--health-*` flag, and in manifests for Quorate 0.1.0.
+//! Turns a probe of the work into options for Quorate's health checks: for a sidecar, and with `--promote` or
+//! a `--health-*` flag.
 //!
 //! The liveness probe is preferred, because it defines when the work has failed. A startup probe is not meant
 //! to be repeated, so it only sets how long the work may take to start.
@@ -10,11 +10,11 @@ use serde_json::{Value, json};
 use crate::handlers::supported::SupportedHandler;
 use crate::handlers::{self, Options, UnknownPort};
 use crate::views::{Container, Handler, HandlerKind, Request};
-use crate::{Mode, Report, Settings, Wrapping};
+use crate::{Mode, Report, Settings};
 
 /// The probes that can become a health check, in order of preference.
 const PROBES: [HandlerKind; 2] = [HandlerKind::LivenessProbe, HandlerKind::ReadinessProbe];
-/// The flag for probe requests that `--health-http` cannot send. Version 0.2.0 lacks this flag.
+/// The flag for probe requests that `--health-http` cannot send.
 pub(crate) const PROBE_FLAG: &str = "--health-probe";
 
 /// The start period for work that has only a readiness probe, for which Kubernetes has no limit. Equals a
@@ -33,14 +33,6 @@ enum Obstacle {
     NoAction,
     #[error("runs a command, which a sidecar cannot do")]
     Command,
-    #[error("uses gRPC")]
-    Grpc,
-    #[error("uses HTTPS")]
-    Https,
-    #[error("uses HTTP/2")]
-    Http2,
-    #[error("sends headers")]
-    Headers,
     #[error("has an unknown scheme, protocol or mode")]
     UnknownValue,
     #[error("has an invalid request")]
@@ -98,7 +90,7 @@ pub(crate) fn options(work: Container, settings: &Settings, host: &str, report: 
             "the health check only opens the port, because {obstacles}: work that hangs may keep leading. Give {flags}"
         ));
     }
-    if settings.mode == Mode::Sidecar && settings.is_format_at_least_0_2() {
+    if settings.mode == Mode::Sidecar {
         warn_of_readiness(work, kind, report);
     }
 
@@ -153,19 +145,12 @@ fn equivalent_health_check(
     host: &str,
     settings: &Settings,
 ) -> Result<Check, Obstacle> {
-    let as_request = |obstacle| {
-        if settings.wrapping < Wrapping::Version03 {
-            return Err(obstacle);
-        }
+    if let Some(http) = probe.http_get().filter(|http| is_plain_http(*http)) {
+        Ok(("--health-http", url(probe, http, work, host)?))
+    } else if probe.http_get().is_some() || probe.grpc().is_some() {
         let json = request_json(probe, work)?;
         (settings.validate_handler)(PROBE_FLAG, &json).or(Err(Obstacle::InvalidRequest))?;
         Ok((PROBE_FLAG, json))
-    };
-
-    if let Some(http) = probe.http_get() {
-        url(probe, http, work, host).map(|url| ("--health-http", url)).or_else(as_request)
-    } else if probe.grpc().is_some() {
-        as_request(Obstacle::Grpc)
     } else if probe.command().is_empty() {
         tcp_check(probe, work, host)
     } else if settings.mode == Mode::Sidecar {
@@ -205,18 +190,13 @@ fn address(probe: Handler, work: Container, default_host: &str) -> Result<String
     })
 }
 
+/// Whether `--health-http` can send this request.
+fn is_plain_http(http: Request) -> bool {
+    http.scheme() != "HTTPS" && http.protocol() != "HTTP2" && http.headers().is_empty()
+}
+
 /// The URL of `http`, the probe's `httpGet`.
 fn url(probe: Handler, http: Request, work: Container, host: &str) -> Result<String, Obstacle> {
-    if http.scheme() == "HTTPS" {
-        return Err(Obstacle::Https);
-    }
-    if http.protocol() == "HTTP2" {
-        return Err(Obstacle::Http2);
-    }
-    if !http.headers().is_empty() {
-        return Err(Obstacle::Headers);
-    }
-
     let path = http.path();
     let path = utf8_percent_encode(path.strip_prefix('/').unwrap_or(path), PATH_ENCODE_SET).to_string();
     // Escape `$`: the path moves from a probe, where Kubernetes does not expand $(NAME), into a command,

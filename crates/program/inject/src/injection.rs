@@ -51,7 +51,10 @@ impl<'a> Injection<'a> {
         let earlier = earlier_settings::recover(&before);
         let settings = self.source.settings(earlier.as_ref()).map_err(Refusal::Settings)?;
         if former.is_some() && earlier.is_none() {
-            report.warn("the settings of the last injection cannot be read, because its pods were changed: give all of them");
+            report.warn(
+                "the settings of the last injection cannot be read, because its pods were changed or it is too old: give \
+                 all of them",
+            );
         }
 
         let needed = candidate::needed_image(workload, &settings);
@@ -162,9 +165,7 @@ fn retain_applicable_advice(mut original: Workload, settings: &Settings, report:
         report.advice = [Advice::ReuseValues].into();
     } else if report.advice.contains(&Advice::TrafficToLeader) {
         let advised = Settings { traffic: Traffic::Leader, ..settings.clone() };
-        if !settings.is_format_at_least_0_2()
-            || candidate::add(&mut original, &advised, &mut Report::default()).is_err()
-        {
+        if candidate::add(&mut original, &advised, &mut Report::default()).is_err() {
             report.advice.remove(&Advice::TrafficToLeader);
         }
     }

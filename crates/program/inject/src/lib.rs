@@ -40,7 +40,6 @@ mod workload;
 use std::collections::BTreeSet;
 
 pub use default_image::default_image;
-pub use handlers::supported::field_unknown_to_0_2;
 pub use image::ImageConfig;
 pub use injector_annotations::{ANNOTATION_PREFIX, RESERVED_ANNOTATIONS};
 pub use neighbours::Neighbours;
@@ -48,7 +47,7 @@ pub use pod::{InjectedPod, Owner, Pod, has_candidate, recorded_image};
 pub use pod_group::PodGroup;
 pub use refusal::Refusal;
 pub use report::{Advice, Report};
-pub use settings::{Mode, Readiness, Settings, SettingsSource, Traffic, Voters, Wrapping, option_groups};
+pub use settings::{Mode, Readiness, Settings, SettingsSource, Traffic, Voters, option_groups};
 
 use injection::Injection;
 use record::InjectionRecord;

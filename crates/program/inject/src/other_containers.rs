@@ -51,7 +51,7 @@ fn usable_probe(container: Container, settings: &Settings) -> Option<(HandlerKin
     PROBES.into_iter().find_map(|kind| {
         // Only a network request can be repeated. An `exec` probe would run in the wrong container.
         let probe = container.handler(kind).filter(|probe| probe.request().is_some())?;
-        let (json, warnings) = handlers::handler_json(kind, probe, container, settings).ok()?;
+        let (json, warnings) = handlers::handler_json(kind, probe, container).ok()?;
         (settings.validate_handler)(OTHER_PROBE_FLAG, &json).ok().map(|()| (kind, json, warnings))
     })
 }

@@ -15,7 +15,7 @@ use crate::{Report, Settings};
 
 const REPLICAS_KEY: &str = "replicas";
 /// The workload annotation that marks an injection at 0 replicas. It is not part of the [`InjectionRecord`],
-/// because the pod templates written for released Quorate versions must stay the same.
+/// because a change of the pod template would replace the pods.
 const INJECTED_AT_ZERO_ANNOTATION: &str = "quorate.dev/injected-from-zero";
 
 /// Applies `--replicas`, or keeps the count of `before`, the workload as it was read. In `workload`, undoing
@@ -50,7 +50,7 @@ pub(crate) fn set(
             ));
         }
     } else if former.is_none() {
-        // A rollback, or a removal by version 0.3.0, may have left the annotation behind.
+        // A rollback may have left the annotation behind.
         workload.object.remove_annotations(&[INJECTED_AT_ZERO_ANNOTATION]);
     }
     Ok(())

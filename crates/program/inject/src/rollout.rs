@@ -7,7 +7,7 @@ use crate::fields::{self, ShapeError};
 use crate::record::InjectionRecord;
 use crate::views::{ResourceMut, Strategy, WorkloadSpec};
 use crate::workload::{Kind, Workload};
-use crate::{Mode, Readiness, Refusal, Report, Settings, Wrapping};
+use crate::{Mode, Readiness, Refusal, Report, Settings};
 
 /// The largest replica count for which `maxUnavailable: 99%` rounds down to all pods but one.
 const MAX_REPLICAS_TO_KEEP_ONE_OLD_POD: u64 = 100;
@@ -36,7 +36,7 @@ pub(crate) fn allow_unready_pods(
         }
         Kind::DaemonSet if spec.update_strategy().kind() == "OnDelete" => {}
         Kind::DaemonSet => {
-            let strategy = replace_all_strategy(spec.update_strategy(), &0.into(), settings, report);
+            let strategy = replace_all_strategy(spec.update_strategy(), &0.into(), report);
             changes.push(("updateStrategy", strategy));
         }
         // A StatefulSet's rolling update would hang on the first unready standby, and its maxUnavailable
@@ -73,9 +73,7 @@ pub(crate) fn allow_unready_pods(
         spec.field(key).replace_and_save(value, &mut record.former_spec);
     }
 
-    if settings.wrapping > Wrapping::Version03
-        && !workload.metadata().has_annotation(IGNORE_HEALTH_ANNOTATION)
-    {
+    if !workload.metadata().has_annotation(IGNORE_HEALTH_ANNOTATION) {
         workload.object.set_annotation(IGNORE_HEALTH_ANNOTATION, "true")?;
         workload.object.set_annotation(IGNORE_HEALTH_MARKER_ANNOTATION, IGNORE_HEALTH_ANNOTATION)?;
         report.change(format!(
@@ -124,7 +122,7 @@ fn can_keep_old_leader(spec: WorkloadSpec, settings: &Settings) -> bool {
 fn deployment_strategy(spec: WorkloadSpec, settings: &Settings, report: &mut Report) -> Value {
     let surge = spec.strategy().max_surge();
     if !can_keep_old_leader(spec, settings) {
-        return replace_all_strategy(spec.strategy(), surge, settings, report);
+        return replace_all_strategy(spec.strategy(), surge, report);
     }
     report.change("a rollout keeps the old leader until a new pod is Ready (maxUnavailable: 99%)");
     // Keep a maxSurge of 0, because the cluster may have no room for an extra pod.
@@ -132,9 +130,9 @@ fn deployment_strategy(spec: WorkloadSpec, settings: &Settings, report: &mut Rep
     rolling_update("99%", &u8::from(allows_surge).into())
 }
 
-fn replace_all_strategy(former: Strategy, surge: &Value, settings: &Settings, report: &mut Report) -> Value {
+fn replace_all_strategy(former: Strategy, surge: &Value, report: &mut Report) -> Value {
     report.change("a rollout replaces all pods at once (maxUnavailable: 100%)");
-    if settings.is_format_at_least_0_2() && former.max_unavailable() != "100%" {
+    if former.max_unavailable() != "100%" {
         report.warn(
             "a rollout now deletes the last good pod before a new one is Ready: after a broken release nothing works \
              until you roll back",
@@ -235,7 +233,7 @@ pub(crate) fn warn_of_rollout_without_trial(settings: &Settings, report: &mut Re
     if settings.readiness != Readiness::Leader {
         report.warn(
             "its present pods have no revision, so this one rollout has no trial unless `cluster` is set. Change \
-             nothing else with it, and wait until the old pods are gone (docs/operate/upgrading.md)",
+             nothing else with it, and wait until the old pods are gone",
         );
     }
 }

@@ -22,8 +22,6 @@ pub struct Settings {
     pub pull_policy: Option<String>,
     /// The names of the pull secrets for Quorate's image.
     pub pull_secrets: Vec<String>,
-    /// The Quorate version for which the manifests are written.
-    pub wrapping: Wrapping,
     /// Where the candidate runs.
     pub mode: Mode,
     /// Which pods are Ready.
@@ -73,25 +71,6 @@ pub trait SettingsSource {
     fn reuses_values(&self) -> bool {
         false
     }
-}
-
-/// The Quorate version for which manifests are written. Older versions compare as less.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Wrapping {
-    /// The manifests of version 0.1.0, byte for byte.
-    Version01,
-    /// The manifests of version 0.3.0, as far as the program of version 0.2.0 can run them.
-    Version02,
-    /// The manifests of version 0.3.0, which lack the annotation for Argo CD.
-    Version03,
-    /// The manifests of version 0.4.0, in which only pods with trials know their revision.
-    Version04,
-    /// The manifests of version 0.5.0, which equal those of this version.
-    Version05,
-    /// The manifests of version 0.6.0, which equal those of this version.
-    Version06,
-    /// The manifests of this version.
-    Current,
 }
 
 /// Where the candidates find their voters.
@@ -172,7 +151,7 @@ impl Settings {
     #[must_use]
     pub fn has_rollout_trials(&self) -> bool {
         self.allows_trials
-            && self.is_supervised()
+            && self.mode == Mode::Exec
             && !self.has_promote_option()
             && !self.has_option("--acquire-timeout")
     }
@@ -181,17 +160,6 @@ impl Settings {
     #[must_use]
     pub fn is_once(&self) -> bool {
         self.has_option("--once")
-    }
-
-    /// Whether the manifests are newer than those of version 0.1.0.
-    pub(crate) fn is_format_at_least_0_2(&self) -> bool {
-        self.wrapping >= Wrapping::Version02
-    }
-
-    /// Whether the candidate starts the work, and may use the `exec` options that were added after Quorate
-    /// 0.1.0.
-    pub(crate) fn is_supervised(&self) -> bool {
-        self.mode == Mode::Exec && self.is_format_at_least_0_2()
     }
 
     pub(crate) fn has_promote_option(&self) -> bool {

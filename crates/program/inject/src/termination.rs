@@ -19,8 +19,7 @@ const MAX_DRAIN_SECONDS: u64 = 3600;
 pub(crate) fn drain_seconds(pod: PodSpec, work: Container, settings: &Settings) -> u64 {
     // With `--promote` the kubelet runs preStop before it signals the candidate, so the hook's sleep uses up
     // part of the grace period.
-    let is_hook_first =
-        settings.mode == Mode::Exec && settings.is_format_at_least_0_2() && settings.has_promote_option();
+    let is_hook_first = settings.mode == Mode::Exec && settings.has_promote_option();
     let grace =
         grace_seconds(pod).saturating_sub(if is_hook_first { pre_stop_sleep_seconds(work) } else { 0 });
     grace.saturating_sub(LEASE_RELEASE_SECONDS).max(grace / 2).min(MAX_DRAIN_SECONDS)
@@ -62,11 +61,7 @@ pub(crate) fn stop_signal(
 }
 
 /// The value of `--stop-signal`, if the image was read and has a `STOPSIGNAL`.
-pub(crate) fn signal_of_image(
-    settings: &Settings,
-    record: &InjectionRecord,
-    report: &mut Report,
-) -> Option<String> {
+fn signal_of_image(settings: &Settings, record: &InjectionRecord, report: &mut Report) -> Option<String> {
     let signal = record.image.as_ref()?.config.stop_signal.as_deref()?;
     if settings.has_option("--stop-signal") {
         report.change("--stop-signal replaces its image's STOPSIGNAL");

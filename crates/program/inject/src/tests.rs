@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use crate::workload::Kind;
-use crate::{Mode, Readiness, Settings, Traffic, Voters, Wrapping, inject, manifests, remove};
+use crate::{Mode, Readiness, Settings, Traffic, Voters, inject, manifests, remove};
 
 /// A manifest in the style that people write, with comments.
 const BILLING_MANIFEST: &str = include_str!("tests/billing.yaml");
@@ -32,7 +32,6 @@ fn settings() -> Settings {
         image: "quorate:1".into(),
         pull_policy: None,
         pull_secrets: Vec::new(),
-        wrapping: Wrapping::Current,
         mode: Mode::Exec,
         readiness: Readiness::Candidate,
         traffic: Traffic::All,
@@ -55,8 +54,8 @@ fn sidecar() -> Settings {
     Settings { mode: Mode::Sidecar, ..settings() }
 }
 
-fn settings_for_0_1() -> Settings {
-    Settings { wrapping: Wrapping::Version01, ..settings() }
+fn with_roles() -> Settings {
+    Settings { options: vec!["--promote=up".into(), "--demote=down".into()], ..settings() }
 }
 
 fn leader_readiness() -> Settings {

@@ -19,7 +19,7 @@ enum ValueKind {
     Switch,
 }
 
-const OPTIONS: [(&str, ValueKind); 20] = [
+const OPTIONS: [(&str, ValueKind); 19] = [
     ("agent", ValueKind::Switch),
     ("command", ValueKind::Text),
     ("container", ValueKind::List),
@@ -39,7 +39,6 @@ const OPTIONS: [(&str, ValueKind); 20] = [
     ("secret", ValueKind::List),
     ("shared-election", ValueKind::Switch),
     ("traffic", ValueKind::Text),
-    ("wrapping", ValueKind::Text),
 ];
 
 /// The flags that can be given as annotations, without their dashes.
@@ -135,6 +134,7 @@ mod tests {
         let refusal = |name| flags(&[(name, "a")]).err().unwrap_or_default();
         assert!(refusal("Elction").ends_with("did you mean quorate.dev/election?"));
         assert!(refusal("release").contains("remove it. The options are agent, command,"));
+        assert!(refusal("wrapping").starts_with("the annotation quorate.dev/wrapping is unknown: remove it"));
     }
 
     #[test]

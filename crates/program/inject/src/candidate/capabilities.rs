@@ -80,7 +80,7 @@ pub(super) fn allow_signals(
     record: &mut InjectionRecord,
     report: &mut Report,
 ) {
-    let PodParts { pod, work, settings, .. } = *parts;
+    let PodParts { pod, work, .. } = *parts;
     let privileges = Privileges { container: work.security_context(), pod: pod.security_context() };
     if !privileges.may_have_setuid() {
         return;
@@ -105,9 +105,7 @@ pub(super) fn allow_signals(
         if privileges.dropped().may_have(KILL_CAPABILITY) {
             // `KILL` stays dropped, because a cluster policy may require the drop.
             report.warn(warning("", "move KILL from securityContext.capabilities.drop to add"));
-        } else if settings.is_format_at_least_0_2()
-            && let Some(added) = container.added_capabilities()
-        {
+        } else if let Some(added) = container.added_capabilities() {
             added.push(KILL_CAPABILITY.into());
             record.has_added_kill = true;
             report.change(format!(

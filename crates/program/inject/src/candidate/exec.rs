@@ -27,15 +27,7 @@ pub(super) fn wrap_work_container(
     nested_exec::check(&command, work.args(), report)?;
     report.change(format!("container {} runs its command only while it leads (quorate exec)", work.name()));
 
-    let mut derived = if settings.is_format_at_least_0_2() {
-        supervision_options(parts, container, record, report)?
-    } else {
-        let mut derived = health::options(work, settings, "localhost", report);
-        derived.extend(
-            termination::signal_of_image(settings, record, report).map(|signal| ("--stop-signal", signal)),
-        );
-        derived
-    };
+    let mut derived = supervision_options(parts, container, record, report)?;
     if parts.original.is_job() && !settings.is_once() {
         derived.extend([("--on-exit", "exit".into()), ("--on-lost", "exit".into())]);
         report.change("a pod waits until no other pod runs the command, and exits with the command's code");
@@ -69,8 +61,8 @@ pub(super) fn wrap_work_container(
     Ok(parts.installer_container())
 }
 
-/// The options of `quorate exec` that version 0.1.0 lacks, in the same order as in the chart's
-/// `deployment.yaml`.
+/// The options of `quorate exec` that follow from the workload, in the same order as in the chart's
+/// `_exec-flags.tpl`.
 fn supervision_options(
     parts: &PodParts,
     container: &mut ContainerMut,
@@ -124,7 +116,7 @@ fn supervision_options(
 }
 
 /// The options that pass the work's probes to the candidate. With `--promote` or a `--health-*` flag, the
-/// probes become a single health check as in version 0.1.0.
+/// probes become a single health check.
 fn probe_options(parts: &PodParts, report: &mut Report) -> Result<Options, Refusal> {
     let PodParts { work, settings, .. } = *parts;
     let cause = match settings.health_option() {

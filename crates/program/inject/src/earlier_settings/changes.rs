@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::default_image::{default_image, is_default_of_any_version};
 use crate::settings::option_groups;
-use crate::{Advice, Mode, Readiness, Report, Settings, Traffic, Voters, Wrapping};
+use crate::{Advice, Mode, Readiness, Report, Settings, Traffic, Voters};
 
 /// A setting that is not the default.
 struct ExplicitSetting {
@@ -18,10 +18,8 @@ pub(crate) fn report(earlier: &Settings, now: &Settings, is_reused: bool, report
     let mut after = explicit_settings(now);
     let mut dropped = Vec::new();
     for (flag, old) in before {
-        // Dropping one of these flags needs no warning: an upgrade or a move to other voters does that on
-        // purpose.
-        let is_intentional =
-            is_reused || ["--wrapping", "--release", "--voter", "--former-voter"].contains(&flag.as_str());
+        // Dropping one of these flags needs no warning: a move to other voters does that on purpose.
+        let is_intentional = is_reused || ["--release", "--voter", "--former-voter"].contains(&flag.as_str());
         let loses_own_image = flag == "--image"
             && is_default_of_any_version(&now.image)
             && !is_default_of_any_version(&earlier.image);
@@ -81,7 +79,6 @@ fn explicit_settings(settings: &Settings) -> BTreeMap<String, ExplicitSetting> {
         ("--image", Some(settings.image.clone())),
         ("--image-pull-policy", settings.pull_policy.clone()),
         ("--image-pull-secret", list("--image-pull-secret", &settings.pull_secrets)),
-        ("--wrapping", word(settings.wrapping == Wrapping::Version01, "0.1")),
         (
             "--mode",
             word(settings.mode == Mode::Sidecar, "sidecar").or(word(settings.mode == Mode::Agent, "agent")),

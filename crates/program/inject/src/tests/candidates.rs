@@ -2,11 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::{
-    deployment, injected, pod, refusal, removed, settings, settings_for_0_1, sidecar, work, workload,
-};
-use crate::fields::items;
-use crate::{Mode, Settings, Voters, Wrapping};
+use super::{deployment, injected, pod, refusal, removed, settings, sidecar, with_roles, work, workload};
+use crate::fields::{items, strings};
+use crate::{Mode, Settings, Voters};
 
 pub(super) fn words(list: &Value) -> String {
     items(list).iter().map(|word| word.as_str().unwrap()).collect::<Vec<_>>().join(" ")
@@ -20,12 +18,11 @@ fn variable<'a>(container: &'a Value, name: &str) -> &'a Value {
 const WRAPPER: &str = "/opt/quorate/quorate exec --on-failure=exit --state-dir=/run/quorate-state \
                        --revision=$(POD_REVISION) --workload=$(POD_NAMESPACE)/deployment/a --";
 
-/// The options of `exec` that these fields of a container give with the wrapping of 0.1.0, and the report.
+/// The `--health-*` options that these fields of a container give with `--promote`, and the report.
 fn health(fields: &Value) -> (String, String) {
-    let (object, report) = injected(&deployment(fields), &settings_for_0_1());
-    let line = words(&work(&object)["command"]);
-    let options = line.strip_prefix("/opt/quorate/quorate exec").unwrap().strip_suffix(" -- work").unwrap();
-    (options.trim().to_owned(), report)
+    let (object, report) = injected(&deployment(fields), &with_roles());
+    let options = strings(&work(&object)["command"]).filter(|word| word.starts_with("--health-"));
+    (options.collect::<Vec<_>>().join(" "), report)
 }
 
 #[test]
@@ -46,19 +43,23 @@ fn command_is_wrapped_and_args_are_kept() {
 #[test]
 fn candidate_probes_replace_all_work_probes() {
     let handlers = [
-        (json!({"httpGet": {"port": 80}}), ""),
-        (json!({"exec": {"command": ["check"]}}), ""),
-        (json!({"tcpSocket": {"port": 80}}), ""),
-        (json!({"grpc": {"port": 80}}), "uses gRPC"),
-        (json!({"httpGet": {"port": 80, "scheme": "HTTPS"}}), "uses HTTPS"),
-        (json!({"httpGet": {"port": 80, "httpHeaders": [{"name": "Host", "value": "a"}]}}), "sends headers"),
-        (json!({"httpGet": {"port": "gone"}}), "names a port that the container lacks"),
+        (json!({"httpGet": {"port": 80}}), Some("--health-http")),
+        (json!({"exec": {"command": ["check"]}}), Some("--health-cmd")),
+        (json!({"tcpSocket": {"port": 80}}), Some("--health-tcp")),
+        (json!({"grpc": {"port": 80}}), Some("--health-probe")),
+        (json!({"httpGet": {"port": 80, "scheme": "HTTPS"}}), Some("--health-probe")),
+        (json!({"httpGet": {"port": 80, "protocol": "HTTP2"}}), Some("--health-probe")),
+        (
+            json!({"httpGet": {"port": 80, "httpHeaders": [{"name": "Host", "value": "a"}]}}),
+            Some("--health-probe"),
+        ),
+        (json!({"httpGet": {"port": "gone"}}), None),
     ];
 
-    for (probe, obstacle) in handlers {
+    for (probe, check) in handlers {
         let before =
             deployment(&json!({"livenessProbe": probe, "readinessProbe": probe, "startupProbe": probe}));
-        let (object, report) = injected(&before, &settings_for_0_1());
+        let (object, report) = injected(&before, &with_roles());
         for (key, path) in
             [("livenessProbe", "/livez"), ("readinessProbe", "/readyz"), ("startupProbe", "/livez")]
         {
@@ -67,19 +68,10 @@ fn candidate_probes_replace_all_work_probes() {
             assert_eq!(now.values().filter(|field| field.is_object()).count(), 1);
         }
 
-        let line = words(&work(&object)["command"]);
-        let has_port = !obstacle.contains("lacks");
-        let opens_port = probe["tcpSocket"].is_object() || has_port && !obstacle.is_empty();
-        assert_eq!(
-            (line.contains("--health-"), line.contains("--health-tcp=localhost:80 ")),
-            (has_port, opens_port),
-            "{line}"
-        );
-        assert_eq!(
-            report.contains(&format!("because the livenessProbe {obstacle}")),
-            !obstacle.is_empty(),
-            "{report}"
-        );
+        let mut flags = strings(&work(&object)["command"]).filter_map(|word| word.split('=').next());
+        assert_eq!(flags.find(|flag| flag.starts_with("--health-")), check, "{probe}");
+        let is_reported = report.contains("because the livenessProbe names a port that the container lacks");
+        assert_eq!(is_reported, check.is_none(), "{report}");
         assert_eq!(removed(&object), before);
     }
 }
@@ -98,7 +90,7 @@ fn probe_becomes_health_check_with_same_timing() {
 
     let command = json!({"exec": {"command": ["test", "-e", "it's $(FILE)", ""]}});
     let (options, report) =
-        health(&json!({"livenessProbe": {"grpc": {"port": 1}}, "readinessProbe": command}));
+        health(&json!({"livenessProbe": {"tcpSocket": {"port": "gone"}}, "readinessProbe": command}));
     assert!(options.starts_with(r"--health-cmd=test -e 'it'\''s $(FILE)' '' "), "{options}");
     assert!(options.ends_with("--health-start-period=600s"), "{options}");
     assert!(!report.contains("FILE"), "a command line may have a secret: {report}");
@@ -222,14 +214,11 @@ fn refusals_name_flag_or_conflict() {
 }
 
 #[test]
-fn with_trials_disabled_only_current_image_gets_revision_variable() {
+fn pod_without_trials_gets_revision_variable() {
     for mode in [Mode::Exec, Mode::Sidecar, Mode::Agent] {
-        for (wrapping, knows) in [(Wrapping::Current, true), (Wrapping::Version04, false)] {
-            let settings = Settings { mode, wrapping, allows_trials: false, ..settings() };
-            let (object, _) = injected(&workload("StatefulSet", &json!({})), &settings);
-            let text = pod(&object).to_string();
-            assert_eq!(text.contains("['controller-revision-hash']"), knows, "{text}");
-            assert!(!text.contains("--revision"), "{text}");
-        }
+        let settings = Settings { mode, allows_trials: false, ..settings() };
+        let (object, _) = injected(&workload("StatefulSet", &json!({})), &settings);
+        let text = pod(&object).to_string();
+        assert!(text.contains("['controller-revision-hash']") && !text.contains("--revision"), "{text}");
     }
 }

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::{deployment, injected, removed, settings, settings_for_0_1, sidecar, work};
+use super::{deployment, injected, removed, settings, sidecar, work};
 
 fn hardened(added: &[&str]) -> Value {
     deployment(&json!({"securityContext": {"capabilities": {"drop": ["ALL"], "add": added}}}))
@@ -24,13 +24,11 @@ fn kill_capability_is_added_once_and_reversibly() {
 }
 
 #[test]
-fn kill_capability_is_not_added_for_sidecar_or_version_0_1() {
+fn kill_capability_is_not_added_for_sidecar() {
     let before = hardened(&["SETUID"]);
-    for (settings, asks) in [(sidecar(), false), (settings_for_0_1(), true)] {
-        let (object, report) = injected(&before, &settings);
-        assert_eq!(work(&object)["securityContext"], work(&before)["securityContext"]);
-        assert_eq!(report.contains("add KILL to securityContext.capabilities.add"), asks, "{report}");
-    }
+    let (object, report) = injected(&before, &sidecar());
+    assert_eq!(work(&object)["securityContext"], work(&before)["securityContext"]);
+    assert!(!report.contains("KILL"), "{report}");
 }
 
 #[test]

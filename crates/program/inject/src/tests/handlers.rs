@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::candidates::words;
-use super::{deployment, injected, pod, removed, settings, settings_for_0_1, sidecar, work};
+use super::{deployment, injected, pod, removed, settings, sidecar, work};
 use crate::Settings;
 use crate::fields::items;
 
@@ -44,7 +44,6 @@ fn probes_hooks_and_stop_signal_move_to_candidate_reversibly() {
         assert_eq!(work(&object)[key]["httpGet"]["port"], 9797);
     }
     assert_eq!(removed(&object), before);
-    assert_eq!(injected(&injected(&before, &settings_for_0_1()).0, &settings()).0, object);
 }
 
 #[test]

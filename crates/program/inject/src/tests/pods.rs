@@ -9,7 +9,7 @@ use super::{deployment, injected, settings, workload};
 use crate::record::RECORD_ANNOTATION;
 use crate::workload::Workload;
 use crate::{
-    ImageConfig, InjectedPod, Mode, Neighbours, Owner, Pod, PodGroup, Readiness, Settings, Traffic, Wrapping,
+    ImageConfig, InjectedPod, Mode, Neighbours, Owner, Pod, PodGroup, Readiness, Settings, Traffic,
     has_candidate, inject,
 };
 
@@ -131,7 +131,6 @@ fn any_settings() -> impl Strategy<Value = Settings> {
     let changes: Vec<fn(&mut Settings)> = vec![
         |settings| settings.readiness = Readiness::Leader,
         |settings| settings.traffic = Traffic::Leader,
-        |settings| settings.wrapping = Wrapping::Version01,
         |settings| settings.election = Some("own".into()),
         |settings| settings.containers = vec!["work".into()],
         |settings| settings.command = vec!["given".into()],

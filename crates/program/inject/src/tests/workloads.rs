@@ -3,8 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{
-    deployment, injected, leader_readiness, refusal, removed, settings, settings_for_0_1, sidecar, work,
-    workload,
+    deployment, injected, leader_readiness, refusal, removed, settings, sidecar, with_roles, work, workload,
 };
 use crate::{Settings, inject};
 
@@ -23,7 +22,7 @@ fn live(mut object: Value) -> Value {
 
 #[test]
 fn injection_is_replaceable_and_removable() {
-    let all = [settings(), sidecar(), leader_readiness(), settings_for_0_1()];
+    let all = [settings(), sidecar(), leader_readiness(), with_roles()];
     for before in KINDS.map(workload_with_probe) {
         for (first, second) in all.iter().flat_map(|first| all.iter().map(move |second| (first, second))) {
             let (twice, _) = injected(&injected(&before, first).0, second);
@@ -167,9 +166,10 @@ fn workloads_get_separate_elections_unless_exempt() {
 fn rollout_without_trial_gets_warning_only_when_reinjection_enables_trials() {
     let plain = deployment(&json!({}));
     let warns = |object, settings| injected(object, &settings).1.contains("this one rollout has no trial");
-    let released = injected(&plain, &settings_for_0_1()).0;
+    let without_trials = || Settings { allows_trials: false, ..settings() };
+    let earlier = injected(&plain, &without_trials()).0;
     let current = injected(&plain, &settings()).0;
-    assert!(warns(&released, settings()));
-    assert!(!warns(&released, settings_for_0_1()) && !warns(&released, leader_readiness()));
+    assert!(warns(&earlier, settings()));
+    assert!(!warns(&earlier, without_trials()) && !warns(&earlier, leader_readiness()));
     assert!(!warns(&plain, settings()) && !warns(&current, settings()));
 }

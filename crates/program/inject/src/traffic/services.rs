@@ -3,8 +3,8 @@
 //! A Service stays unchanged if the label would exclude pods that must stay reachable. The report then gives
 //! a remedy.
 //!
-//! `publishNotReadyAddresses` is never set here: Quorate 0.6.0 would take such a Service for one of peers, and
-//! remove the label from its selector.
+//! `publishNotReadyAddresses` is never set here. It is safe only if all candidates of the election are in one
+//! namespace, which the manifests do not show.
 
 use serde_json::{Value, json};
 
