@@ -130,7 +130,8 @@ pub(crate) fn read(environment: &Environment, values: &mut Values, problems: &mu
 
 /// Splits a comma-separated list into voters. Commas between the hosts of a Sentinel or cluster URL do not
 /// split.
-fn split_voters(list: &str) -> Vec<String> {
+#[must_use]
+pub fn split_voters(list: &str) -> Vec<String> {
     let is_among_hosts = |entry: &str| {
         entry.split_once("://").is_some_and(|(start, rest)| {
             let start = start.to_ascii_lowercase();

@@ -7,6 +7,8 @@ pub(crate) mod changes;
 
 use std::collections::BTreeMap;
 
+use quorate_config::split_voters;
+
 use crate::candidate::{self, CONTAINER_AND_PORT_NAME, RELEASE_LABEL, SHARED_ELECTION_VARIABLE};
 use crate::record::InjectionRecord;
 use crate::views::{Container, View, Volume};
@@ -226,17 +228,4 @@ fn default_pull_policy(image: &str) -> &'static str {
     let (name, digest) = image.split_once('@').unwrap_or((image, ""));
     let tag = name.rsplit('/').next().and_then(|last| last.split_once(':')).map(|(_, tag)| tag);
     if tag == Some("latest") || tag.is_none() && digest.is_empty() { "Always" } else { "IfNotPresent" }
-}
-
-/// Splits a comma-separated list of voters. Commas between the hosts of a Sentinel or Redis Cluster URL do
-/// not split.
-fn split_voters(list: &str) -> Vec<String> {
-    let mut voters: Vec<String> = Vec::new();
-    for piece in list.split(',') {
-        match voters.last_mut() {
-            Some(voter) if !piece.contains("://") => voter.extend([",", piece]),
-            _ => voters.push(piece.to_owned()),
-        }
-    }
-    voters
 }
