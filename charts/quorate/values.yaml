@@ -48,8 +48,6 @@ work:
   trialTimeout: ""
   ## @param work.unreadyTimeout How long work may stay unready before a standby takes over. Defaults to 5m
   unreadyTimeout: ""
-  ## @param work.wrapping Set `"0.1"` or `"0.2"` if you pin an older image of Quorate by a digest or your own tag (`docs/reference/older-releases.md`). `"0.1"` supports no trials, and no probes or hooks of the work
-  wrapping: ""
   ## @param work.statusFile Write a status file for the work to `/run/quorate/status`
   statusFile: false
 
@@ -300,7 +298,7 @@ bundledVoters:
     pullPolicy: IfNotPresent
     ## @param bundledVoters.image.program Prefix of the programs in the image: `valkey` or `redis`
     program: valkey
-  ## @param bundledVoters.existingSecret Secret with the key `password`. Images before 0.5.0 also need `previousPassword`, which may be empty. By default the chart generates one. Set this for Argo CD and `helm template`, which would generate new passwords each time. If the release runs already, keep its Secret and name it here (`<release>-quorate-voters`), because injected Pods mount it by name
+  ## @param bundledVoters.existingSecret Secret with the key `password`. By default the chart generates one. Set this for Argo CD and `helm template`, which would generate new passwords each time. If the release runs already, keep its Secret and name it here (`<release>-quorate-voters`), because injected Pods mount it by name
   existingSecret: ""
   ## @param bundledVoters.passwordRotation Raise this number to generate a new password. The voters accept both the old and the new one, without a restart. With a Secret of your own, a new number only restarts the voters, which an immutable Secret needs
   passwordRotation: 0

@@ -35,7 +35,6 @@ fn drain_timeout_and_grace_period_fit_each_other() {
         (json!({GRACE: 300, "lifecycle": command}), json!([300, "268s"])),
         (json!({GRACE: 7200}), json!([7200, "3600s"])),
         (json!({GRACE: 300, "timing": {"drainTimeout": "30s"}}), json!([300, "30s"])),
-        (json!({GRACE: 300, "work": {"wrapping": "0.1"}}), json!([300, "30s"])),
         (json!({GRACE: 20, "extraEnv": [{"name": DRAIN, "value": "5s"}]}), json!([20, "5s"])),
     ] {
         assert_eq!(grace_and_drain_timeout(&values), expected, "{values}");

@@ -63,7 +63,7 @@ fn included_helpers_are_defined() {
     // and `injector`.
     let unreachable = [
         (chart(), vec!["socket"]),
-        (library_chart(), vec!["bundledCapacity", "hasLegacyInjector", "injectorName"]),
+        (library_chart(), vec!["bundledCapacity", "injectorName"]),
     ];
     for (chart, unreachable) in unreachable {
         let included = helpers_after("include", &chart);

@@ -117,7 +117,6 @@ fn injector_defaults_to_release_namespace() {
 #[test]
 fn invalid_injector_values_are_rejected() {
     for (value, remedy) in [
-        ("image.tag=0.1.0", "take the image"),
         ("injector.hostNetwork=true", "set injector.port"),
         ("injector.registry.mirrors={mirror.test}", "write REGISTRY=HOST"),
         ("injector.registry.mirrors={docker.io=mirror}", "a dot or a port"),

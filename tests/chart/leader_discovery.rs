@@ -46,7 +46,4 @@ fn notes_explain_how_to_find_leader() {
     assert!(wrapped.contains("--container work -- /opt/quorate/quorate status"), "{wrapped}");
     assert!(!wrapped.contains("/leaderz"), "{wrapped}");
     assert!(wrapped.contains("README.md#a-container-that-runs-while-leading"), "{wrapped}");
-
-    let former = notes_with("wrapped-work", &["--set=image.tag=0.1.0"]);
-    assert!(former.contains("--health-http") && former.contains("`command failed`"), "{former}");
 }

@@ -46,7 +46,6 @@ fn service_waits_for_readiness_without_trials() {
     for values in [
         json!({"work": {"trials": false}}),
         json!({"work": {"options": ["--promote", "promote", "--demote", "demote"]}}),
-        json!({"image": {"tag": "0.1.0"}}),
     ] {
         assert!(!publishes_unready_pods(&labelled_worker(values.clone()).objects()), "{values}");
     }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::harness::{BUNDLED_VOTERS, assert_restricted, chart, object, repo_root, tool, validate};
 use super::injected::{injected, template};
-use super::work_release::{WorkRelease, option, options};
+use super::work_release::WorkRelease;
 
 fn injected_pod(all: &[Value]) -> Value {
     template(&injected(all, &[]))["spec"].clone()
@@ -36,20 +36,6 @@ fn injected_pods_inherit_image_and_pull_secrets() {
             injected["imagePullPolicy"].as_str().unwrap_or(default),
             "{values}"
         );
-    }
-}
-
-#[test]
-fn injected_pods_inherit_wrapping_version() {
-    let digest = format!("sha256:{}", "ab".repeat(32));
-    for (values, is_former) in [
-        (json!({}), false),
-        (json!({"image": {"tag": "0.1.0"}}), true),
-        (json!({"image": {"tag": "0.1.0", "digest": digest}}), true),
-        (json!({"image": {"tag": "own"}, "work": {"wrapping": "0.1"}}), true),
-    ] {
-        let options = options(&injected_pod(&WorkRelease::new(&values).objects())["containers"][0]);
-        assert_eq!(option(&options, "--revision").is_none(), is_former, "{values}: {options:?}");
     }
 }
 

@@ -35,14 +35,6 @@ fn render_error_advises_keeping_secret_that_workloads_mount() {
     }
 }
 
-#[test]
-fn render_error_asks_for_previous_password_only_with_older_images() {
-    for (tag, needs_both) in [("0.4.0", true), ("0.5.0", false)] {
-        let advice = template("helm-4", &chart(), &[format!("--set=image.tag={tag}")]).unwrap_err();
-        assert_eq!(advice.contains("previousPassword"), needs_both, "{advice}");
-    }
-}
-
 /// What the notes say about Secrets in an upgrade of the `installed` objects to these values.
 fn warning(helm: &str, installed: &[Value], values: &Value) -> String {
     let folder = tempfile::tempdir().unwrap();

@@ -155,8 +155,6 @@ fn unsupported_work_values_are_rejected() {
         (json!({"readinessProbe": tcp, "options": promote}), "use --health-http or --health-cmd"),
         (json!({"lifecycle": {"preStop": {"sleep": {"seconds": 1}}}, "options": promote}), "--demote"),
         (json!({"lifecycle": {"preStop": {"sleep": {"seconds": 30}}}}), "sleeps for 30s"),
-        (json!({"startupProbe": tcp, "wrapping": "0.1"}), "work.startupProbe needs Quorate 0.2.0"),
-        (json!({"trialTimeout": "1m", "wrapping": 0.1}), "work.trialTimeout needs Quorate 0.2.0"),
         // By the schema.
         (json!({"livenessProbe": {"periodSeconds": 3}}), "livenessProbe"),
         (json!({"livenessProbe": {"tcpSocket": {"port": 80}, "grpc": {"port": 80}}}), "livenessProbe"),
@@ -166,7 +164,7 @@ fn unsupported_work_values_are_rejected() {
         (json!({"trialTimeout": "10"}), "trialTimeout"),
         (json!({"trials": 4}), "trials"),
         (json!({"livenessProbe": {"httpGet": {"port": 80, "protocl": "HTTP2"}}}), "protocl"),
-        (json!({"wrapping": "0.3"}), "wrapping"),
+        (json!({"wrapping": "0.2"}), "wrapping"),
     ] {
         let release = WorkRelease::new(&json!({"work": work}));
         for helm in HELMS {

@@ -64,10 +64,7 @@ could look up. */}}
 {{- define "quorate-sidecar.replicas" -}}
 {{- end -}}
 
-{{/* A sidecar starts no work, so it neither supervises any nor has trials. */}}
-{{- define "quorate-sidecar.supervisesWork" -}}
-{{- end -}}
-
+{{/* A sidecar starts no work, so it has no trials. */}}
 {{- define "quorate-sidecar.hasTrials" -}}
 {{- end -}}
 

@@ -346,7 +346,7 @@ none.
   {{- $maxReplicas := empty $scaling.enabled | ternary $replicas (int $scaling.maxReplicas) -}}
   {{- if eq (toString $root.Values.readiness) "leader" -}}
     maxUnavailable: {{ and (le $maxReplicas 100) (include "quorate-sidecar.hasTrials" $root) | empty | ternary "100%" "99%" }}
-  {{- else if and (eq $replicas 1) (include "quorate-sidecar.supervisesWork" $root) (not (has (toString $maxSurge) (list "0" "0%"))) -}}
+  {{- else if and (eq $replicas 1) (eq (toString $root.Values.mode) "exec") (not (has (toString $maxSurge) (list "0" "0%"))) -}}
     maxUnavailable: 0
   {{- else -}}
     maxUnavailable: 1
@@ -421,7 +421,7 @@ part, so the check works during any outage and never delays a rollback. */}}
 {{- define "quorate-sidecar.voterHistory" -}}
   {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate-sidecar.fullname" .) -}}
   {{- $earlier := dig "metadata" "annotations" "quorate.dev/voter-history" "" $installed | splitList " " -}}
-  {{- /* A rollback to a revision of version 0.1.0 drops the annotation, but not the later revisions. */ -}}
+  {{- /* The former list always counts, because a rollback to a revision without the annotation drops it. */ -}}
   {{- with include "quorate-sidecar.encodedFormerVoters" . }}{{ $earlier = append $earlier (sha256sum . | trunc 10) }}{{ end -}}
   {{- append $earlier (include "quorate-sidecar.votersHash" .) | compact | uniq | join " " -}}
 {{- end -}}
@@ -1445,7 +1445,7 @@ max {{ .perCandidate }} (
   monitor. Kubernetes keeps 58 characters of the prefix of a generated name. */ -}}
   {{- $injector := dict
         "isReachable" (or ((.Values.prometheusRule.alerts).InjectorDown).enabled (not (and .Values.networkPolicy.enabled .Values.injector.ingressFrom)))
-        "isMonitored" (and (not (include "quorate-sidecar.hasLegacyInjector" .)) (or .Values.podMonitor.enabled .Values.serviceMonitor.enabled))
+        "isMonitored" (or .Values.podMonitor.enabled .Values.serviceMonitor.enabled)
         "pods" (printf `{namespace=%q,pod=~"%s.+"}` .Release.Namespace (print $name "-" | trunc 58))
         "deployment" (printf "{namespace=%q,deployment=%q}" .Release.Namespace $name)
         "reports" (printf "{pod_namespace=~%q}" (join "|" $served)) -}}

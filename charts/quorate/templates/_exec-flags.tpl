@@ -5,34 +5,32 @@ leaves out each flag that `work.options` has. */}}
 {{- $hooks := default dict $work.lifecycle }}
 {{- $hasTrials := include "quorate.hasTrials" . }}
 
-{{- if include "quorate.supervisesWork" . }}
-  {{- $hasHandler := false }}
-  {{- range $key := list "startupProbe" "livenessProbe" "readinessProbe" "postStart" "preStop" }}
-    {{- with $handler := get $work $key | default (get $hooks $key) }}
-      {{- $hasHandler = true }}
-      {{- $valueName := print (hasKey $hooks $key | ternary "work.lifecycle." "work.") $key }}
+{{- $hasHandler := false }}
+{{- range $key := list "startupProbe" "livenessProbe" "readinessProbe" "postStart" "preStop" }}
+  {{- with $handler := get $work $key | default (get $hooks $key) }}
+    {{- $hasHandler = true }}
+    {{- $valueName := print (hasKey $hooks $key | ternary "work.lifecycle." "work.") $key }}
 - {{ printf "--%s=%s" (kebabcase $key) (include "quorate.handlerJson" (list $ $valueName $handler)) | quote }}
-    {{- end }}
   {{- end }}
-  {{- range $container := include "quorate.otherContainers" . | fromYamlArray }}
-    {{- with and $hasTrials (include "quorate.otherContainerProbe" (list $ $container)) }}
-      {{- $hasHandler = true }}
+{{- end }}
+{{- range $container := include "quorate.otherContainers" . | fromYamlArray }}
+  {{- with and $hasTrials (include "quorate.otherContainerProbe" (list $ $container)) }}
+    {{- $hasHandler = true }}
 - {{ print "--other-container-probe=" . | quote }}
-    {{- end }}
   {{- end }}
-  {{- if $hasHandler }}
+{{- end }}
+{{- if $hasHandler }}
 - --probe-host=$(POD_IP)
-  {{- end }}
-  {{- with $hooks.stopSignal }}
+{{- end }}
+{{- with $hooks.stopSignal }}
 - --stop-signal={{ . }}
-  {{- end }}
-  {{- if include "quorate.addsExitOnFailure" . }}
+{{- end }}
+{{- if include "quorate.addsExitOnFailure" . }}
 - --on-failure=exit
-  {{- end }}
+{{- end }}
 - --state-dir=/run/quorate-state
-  {{- with $work.unreadyTimeout }}
+{{- with $work.unreadyTimeout }}
 - --unready-timeout={{ . }}
-  {{- end }}
 {{- end }}
 
 {{- if $hasTrials }}

@@ -27,7 +27,7 @@ leaves two seconds to release the lease, or half of a very short period. */}}
   {{- $remaining := sub (include "quorate.gracePeriod" .) (include "quorate.preStopSleepSeconds" .) -}}
   {{- $seconds := max 0 (sub $remaining 2) (div $remaining 2) -}}
   {{- $wanted := include "quorate.milliseconds" (default "30s" .Values.timing.drainTimeout) | int64 -}}
-  {{- if and (include "quorate.supervisesWork" .) .Values.terminationGracePeriodSeconds (lt (mul $seconds 1000) $wanted) -}}
+  {{- if and (eq .Values.mode "exec") .Values.terminationGracePeriodSeconds (lt (mul $seconds 1000) $wanted) -}}
     {{ $seconds }}s
   {{- end -}}
 {{- end -}}
@@ -36,7 +36,7 @@ leaves two seconds to release the lease, or half of a very short period. */}}
 an hour at most. */}}
 {{- define "quorate.extendedDrainTimeout" -}}
   {{- $grace := include "quorate.gracePeriod" . | int64 -}}
-  {{- if and (include "quorate.supervisesWork" .) (not .Values.timing.drainTimeout) (gt $grace (include "quorate.defaultGracePeriod" . | int64)) -}}
+  {{- if and (eq .Values.mode "exec") (not .Values.timing.drainTimeout) (gt $grace (include "quorate.defaultGracePeriod" . | int64)) -}}
     {{ min 3600 (sub $grace (add 2 (include "quorate.preStopSeconds" .))) }}s
   {{- end -}}
 {{- end -}}

@@ -24,7 +24,6 @@ the `data` of the installed ConfigMap `…-injected`. */}}
 {{- if $changes -}}
 WARNING: this upgrade replaces the Secret {{ uniq $changes | join ", and " }}.
 Your workloads still mount the former one. Their work stops once the voters refuse it, even if all Pods are Ready.
-For workloads with an image before 0.5.0, the new Secret needs all keys of the former one.
 Update each workload now, in {{ include "quorate.servedNamespaces" $root | fromJsonArray | join ", " }}:
 
   - If `quorate inject` has changed it, inject it again. If you keep its manifest in Git, do that there:
@@ -47,7 +46,7 @@ bundledVoters.existingSecret={{ $former.auth }}
 {{/* The overrides with which `kubectl run` lists all elections, if the release has no candidate to run that in. It is a copy of the Pod
 of `helm test`, which network policies admit. Returns JSON. */}}
 {{- define "quorate.statusPodOverrides" -}}
-{{- if and (eq (include "quorate.replicas" .) "0") (not (include "quorate.manifestsOlderThan" (list . "0.2.0"))) }}
+{{- if eq (include "quorate.replicas" .) "0" }}
   {{- $name := printf "%s-status" (include "quorate.fullname" .) }}
   {{- $check := default dict .Values.check }}
   {{- $labels := merge (dict "app.kubernetes.io/component" "check") (include "quorate.selector" . | fromYaml) (include "quorate.podLabels" (list . $check.podLabels) | fromYaml) }}

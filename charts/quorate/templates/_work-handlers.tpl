@@ -6,8 +6,7 @@ the value, and the value. */}}
   {{- $root := index . 0 -}}
   {{- $name := index . 1 -}}
   {{- $given := index . 2 -}}
-  {{- $known := include "quorate.knownHandler" (list $root $given (hasSuffix "Probe" $name)) | fromJson -}}
-  {{- with $known.newer }}{{ include "quorate.requireVersion" (list $root "0.3.0" (print $name "." .)) }}{{ end -}}
+  {{- $known := include "quorate.knownHandler" (list $given (hasSuffix "Probe" $name)) | fromJson -}}
   {{- $handler := $known.handler -}}
   {{- $ports := dict -}}
   {{- range $root.Values.work.ports }}{{ $_ := set $ports .name .containerPort }}{{ end -}}
@@ -38,7 +37,7 @@ in the wrong container, and a probe of the candidate may wait for ready work. Ta
   {{- range $container.ports }}{{ $_ := set $ports (toString .name) .containerPort }}{{ end -}}
   {{- $usable := list -}}
   {{- range $key := list "readinessProbe" "startupProbe" "livenessProbe" -}}
-    {{- $probe := (include "quorate.knownHandler" (list $root (get $container $key | default dict) true) | fromJson).handler -}}
+    {{- $probe := (include "quorate.knownHandler" (list (get $container $key | default dict) true) | fromJson).handler -}}
     {{- range $action := pick $probe "httpGet" "tcpSocket" "grpc" | values | compact -}}
       {{- $port := get $ports (toString $action.port) | default $action.port | int -}}
       {{- if and $port (ne $port (int $root.Values.service.port)) -}}
@@ -51,21 +50,17 @@ in the wrong container, and a probe of the candidate may wait for ready work. Ta
 {{- end -}}
 
 {{/* A probe or hook with only what the candidate knows, by the rules of `quorate inject`. The defaults of `protocol` and `mode` are
-never passed on, because the image 0.2.0 refuses these fields, under any tag. Takes the root, the handler, and whether it is a probe.
-Returns JSON with these keys:
+left out. Takes the handler, and whether it is a probe. Returns JSON with these keys:
 - `handler` is empty if a value is unknown, because a request in the wrong protocol would always fail.
-- `unknown` lists the fields that were left out.
-- `newer` names a field that the image is too old for. The handler then only opens the port. */}}
+- `unknown` lists the fields that were left out. */}}
 {{- define "quorate.knownHandler" -}}
-  {{- $root := index . 0 -}}
-  {{- $given := index . 1 | deepCopy -}}
-  {{- $isProbe := index . 2 -}}
+  {{- $given := index . 0 | deepCopy -}}
+  {{- $isProbe := index . 1 -}}
   {{- $actions := dict "exec" (list "command") "sleep" (list "seconds") "tcpSocket" (list "host" "port") "grpc" (list "port" "service" "mode")
       "httpGet" (list "scheme" "host" "port" "path" "httpHeaders" "protocol") -}}
   {{- $choices := dict "scheme" (list "HTTP" "HTTPS") "protocol" (list "HTTP1" "HTTP2") "mode" (list "Plaintext" "TLS") -}}
   {{- $handler := pick $given "initialDelaySeconds" "periodSeconds" "timeoutSeconds" "successThreshold" "failureThreshold" "terminationGracePeriodSeconds" -}}
   {{- $unknown := list -}}
-  {{- $newer := "" -}}
   {{- $isUsable := true -}}
   {{- range $kind, $action := $given -}}
     {{- if not (or (hasKey $actions $kind) (hasKey $handler $kind)) -}}
@@ -90,11 +85,10 @@ Returns JSON with these keys:
           {{- $_ := set $kept $field $value -}}
         {{- else if and $isProbe (ne $value (get $choices $field | first)) -}}
           {{- $_ := set $kept $field $value -}}
-          {{- if include "quorate.imageOlderThan" (list $root "0.3.0") }}{{ $newer = print $kind "." $field }}{{ end -}}
         {{- end -}}
       {{- end -}}
-      {{- if $newer }}{{ $_ := set $handler "tcpSocket" (pick $kept "host" "port") }}{{ else }}{{ $_ := set $handler $kind $kept }}{{ end -}}
+      {{- $_ := set $handler $kind $kept -}}
     {{- end -}}
   {{- end -}}
-  {{- dict "handler" (ternary $handler dict $isUsable) "unknown" (uniq $unknown | sortAlpha) "newer" $newer | toJson -}}
+  {{- dict "handler" (ternary $handler dict $isUsable) "unknown" (uniq $unknown | sortAlpha) | toJson -}}
 {{- end -}}

@@ -1,10 +1,5 @@
 {{/* The work that candidates run in mode `exec`: its options, trials and security context. */}}
 
-{{/* Not empty in mode `exec` if the candidate takes over the work's probes and hooks, which Quorate 0.1.0 cannot do. */}}
-{{- define "quorate.supervisesWork" -}}
-  {{- if and (eq .Values.mode "exec") (not (include "quorate.manifestsOlderThan" (list . "0.2.0"))) }}true{{ end -}}
-{{- end -}}
-
 {{/* Not empty if `work.options` has a flag. Takes the root and the flag. */}}
 {{- define "quorate.hasWorkOption" -}}
   {{- $root := index . 0 -}}
@@ -31,14 +26,14 @@
 {{/* Not empty if the chart adds --on-failure=exit, so that a crash of the work shows as a restart of its container. */}}
 {{- define "quorate.addsExitOnFailure" -}}
   {{- $hasOwnExit := and (include "quorate.hasWorkOption" (list . "--on-exit")) (not (include "quorate.restartsInPlace" .)) -}}
-  {{- if and (include "quorate.supervisesWork" .) (not $hasOwnExit) (not (include "quorate.hasWorkOption" (list . "--on-failure"))) }}true{{ end -}}
+  {{- if and (eq .Values.mode "exec") (not $hasOwnExit) (not (include "quorate.hasWorkOption" (list . "--on-failure"))) }}true{{ end -}}
 {{- end -}}
 
 {{/* Not empty if a new revision is Ready only after its work has run. A server with --promote runs in every Pod anyway, and a job
 does not wait for its turn. */}}
 {{- define "quorate.hasTrials" -}}
   {{- $isExempt := or (include "quorate.hasWorkOption" (list . "--promote")) (include "quorate.jobOption" .) -}}
-  {{- if and (include "quorate.supervisesWork" .) (ne (toString .Values.work.trials) "false") (not $isExempt) -}}
+  {{- if and (eq .Values.mode "exec") (ne (toString .Values.work.trials) "false") (not $isExempt) -}}
     true
   {{- end -}}
 {{- end -}}
@@ -74,11 +69,7 @@ so the Pod keeps its Pod Security level. crates/program/inject/src/candidate/cap
       {{- if or (has "KILL" $drop) (has "CAP_KILL" $drop) -}}
         {{- $warnings = append $warnings "Move KILL from work.securityContext.capabilities.drop to add." -}}
       {{- else if and (has "ALL" $drop) (not (has "KILL" $add)) -}}
-        {{- if include "quorate.manifestsOlderThan" (list . "0.2.0") -}}
-          {{- $warnings = append $warnings "Add KILL to work.securityContext.capabilities.add." -}}
-        {{- else -}}
-          {{- $_ := set $context.capabilities "add" (append $context.capabilities.add "KILL") -}}
-        {{- end -}}
+        {{- $_ := set $context.capabilities "add" (append $context.capabilities.add "KILL") -}}
       {{- end -}}
     {{- end -}}
     {{- $commandLine := concat (default list .Values.work.command) (default list .Values.work.args) | join " " -}}

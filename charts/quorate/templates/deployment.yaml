@@ -2,7 +2,6 @@
 {{- $isOnlyLeaderReady := eq .Values.readiness "leader" }}
 {{- $replicas := include "quorate.replicas" . | int }}
 {{- $image := include "quorate.image" (list . .Values.image .Chart.AppVersion) }}
-{{- $isSupervised := include "quorate.supervisesWork" . }}
 {{- $work := .Values.work }}
 {{- $userEnv := concat (default list .Values.extraEnv) (default list $work.env) }}
 {{- $userEnvNames := list }}
@@ -130,8 +129,7 @@ spec:
               value: {{ include "quorate.adjustedDrainTimeout" . }}
             {{- end }}
             {{- $revisionVariable := include "quorate.revisionVariable" . }}
-            {{- $needsRevision := or (include "quorate.hasTrials" .) (not (include "quorate.manifestsOlderThan" (list . "0.5.0"))) }}
-            {{- if and $needsRevision (not (has $revisionVariable $userEnvNames)) }}
+            {{- if not (has $revisionVariable $userEnvNames) }}
             - name: {{ $revisionVariable }}
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['pod-template-hash']"}}
             {{- end }}
@@ -152,8 +150,6 @@ spec:
             - {name: configuration, mountPath: /etc/quorate, readOnly: true}
             {{- if $isExec }}
             - {name: program, mountPath: /opt/quorate, readOnly: true}
-            {{- end }}
-            {{- if $isSupervised }}
             - {name: quorate-state, mountPath: /run/quorate-state}
             {{- end }}
             {{- with include "quorate.statusFile" . }}
@@ -174,8 +170,6 @@ spec:
         {{- if $isExec }}
         - name: program
           emptyDir: {}
-        {{- end }}
-        {{- if $isSupervised }}
         # What the candidate remembers when its container restarts.
         - name: quorate-state
           emptyDir: {medium: Memory, sizeLimit: 1Mi}

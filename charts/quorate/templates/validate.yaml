@@ -66,25 +66,10 @@ needs a message with a remedy. */ -}}
 {{- $hooks := default dict $work.lifecycle -}}
 {{- $handlers := dict "startupProbe" $work.startupProbe "livenessProbe" $work.livenessProbe "readinessProbe" $work.readinessProbe
     "lifecycle.postStart" $hooks.postStart "lifecycle.preStop" $hooks.preStop -}}
-{{- $supervisorSettings := dict "lifecycle.stopSignal" $hooks.stopSignal "trialTimeout" $work.trialTimeout "unreadyTimeout" $work.unreadyTimeout -}}
-{{- range $key, $value := merge $supervisorSettings $handlers -}}
-  {{- if and $value (include "quorate.manifestsOlderThan" (list $ "0.2.0")) -}}
-    {{- fail (printf "quorate: work.%s needs Quorate 0.2.0, and %s asks for the wrapping of 0.1.0: remove one of the two" $key (include "quorate.manifestsOlderThan" (list $ "0.2.0"))) -}}
-  {{- else if and $value (hasKey $handlers $key) (include "quorate.hasWorkOption" (list $ "--promote")) -}}
+{{- range $key, $value := $handlers -}}
+  {{- if and $value (include "quorate.hasWorkOption" (list $ "--promote")) -}}
     {{- fail (printf "quorate: work.%s is for work that runs only while its Pod leads, and with --promote it runs in every Pod: use %s" $key (hasSuffix "Probe" $key | ternary "--health-http or --health-cmd in work.options" "lifecycle, or --demote in work.options")) -}}
   {{- end -}}
-{{- end -}}
-{{- if include "quorate.trialCount" . -}}
-  {{- include "quorate.requireVersion" (list . "0.3.0" "a number in work.trials") -}}
-  {{- with include "quorate.manifestsOlderThan" (list . "0.2.0") }}{{ fail (printf "quorate: work.trials has a number, and with %s there are no trials: remove one of the two" .) }}{{ end -}}
-{{- end -}}
-{{- if include "quorate.restartsInPlace" . }}{{ include "quorate.requireVersion" (list . "0.3.0" "--on-exit restart") }}{{ end -}}
-{{- range $work.options -}}
-  {{- $flag := splitList "=" . | first -}}
-  {{- $since := get (include "quorate.flagVersions" $ | fromYaml) $flag -}}
-  {{- /* Released charts have accepted the flags of 0.2.0 with any tag. */ -}}
-  {{- if and $since (ne $since "0.2.0") }}{{ include "quorate.requireVersion" (list $ $since $flag) }}{{ end -}}
-  {{- if regexMatch `(?s)^(--[a-z-]+=)?\s*\{.*"(protocol|mode)"\s*:` . }}{{ include "quorate.requireVersion" (list $ "0.3.0" "a probe or hook with protocol or mode") }}{{ end -}}
 {{- end -}}
 {{- with (($hooks.preStop).sleep).seconds -}}
   {{- $drain := include "quorate.adjustedDrainTimeout" $ | default $.Values.timing.drainTimeout | default "30s" -}}
@@ -120,12 +105,8 @@ needs a message with a remedy. */ -}}
 {{- /* Values with which the injector would not start. */ -}}
 {{- if include "quorate.hasInjector" . -}}
   {{- $registry := default dict .Values.injector.registry -}}
-  {{- if eq (toString .Values.image.tag) "0.1.0" -}}
-    {{- fail (printf "quorate: injector.enabled=true, and the image 0.1.0 has no injector, so no labelled Pod would start: take the image %s" .Chart.AppVersion) -}}
-  {{- else if and .Values.injector.hostNetwork (eq (include "quorate.injectorPort" .) "10250") -}}
+  {{- if and .Values.injector.hostNetwork (eq (include "quorate.injectorPort" .) "10250") -}}
     {{- fail "quorate: injector.hostNetwork=true, and the kubelet has the port 10250 on each node: set injector.port" -}}
-  {{- else if and (eq (toString .Values.image.tag) "0.2.0") (or $registry.mirrors $registry.allowed) -}}
-    {{- fail (printf "quorate: the injector of the image 0.2.0 would not start with injector.registry.mirrors or allowed: take the image %s" .Chart.AppVersion) -}}
   {{- end -}}
   {{- range include "quorate.nameList" $registry.allowed | fromJsonArray -}}
     {{- if not (regexMatch `(?i)^(https?://)?[\w.*-]+(:[0-9]+)?/*$` (trim .)) -}}

@@ -77,11 +77,5 @@ matchExpressions:
   {{- if and .Values.image.pullPolicy (ne .Values.image.pullPolicy (hasSuffix ":latest" $image | ternary "Always" "IfNotPresent")) -}}
     {{- $flags = concat $flags (list "--image-pull-policy" .Values.image.pullPolicy) -}}
   {{- end -}}
-  {{- /* The command recognizes the tags 0.1.0 and 0.2.0 by itself, but a digest hides the tag. */ -}}
-  {{- if and (include "quorate.manifestsOlderThan" (list . "0.2.0")) (or .Values.work.wrapping .Values.image.digest) -}}
-    {{- $flags = concat $flags (list "--wrapping" "0.1") -}}
-  {{- else if and (include "quorate.manifestsOlderThan" (list . "0.3.0")) (or .Values.work.wrapping .Values.image.digest) -}}
-    {{- $flags = concat $flags (list "--wrapping" "0.2") -}}
-  {{- end -}}
   {{- toJson $flags -}}
 {{- end -}}

@@ -94,7 +94,6 @@ spec:
             {{- end }}
             {{- end }}
           env:
-            {{- /* The injector of an older image would refuse a flag. */}}
             - {name: QUORATE_TRUST_SERVERS, value: {{ .Values.trustServers | default "none" | quote }}}
             {{- with $injector.extraEnv }}
             {{- include "quorate.stringifyValues" . | nindent 12 }}

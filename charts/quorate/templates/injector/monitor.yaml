@@ -1,4 +1,4 @@
-{{- if and (include "quorate.hasInjector" .) (not (include "quorate.hasLegacyInjector" .)) }}
+{{- if include "quorate.hasInjector" . }}
 {{- range $kind, $monitor := dict "PodMonitor" .Values.podMonitor "ServiceMonitor" .Values.serviceMonitor }}
 {{- if $monitor.enabled }}
 ---

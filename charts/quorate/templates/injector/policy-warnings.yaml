@@ -72,7 +72,6 @@ spec:
         [dyn(oldObject).?status.orValue({})].exists(status, status.?replicas.orValue(0) > 0 ||
         status.?currentNumberScheduled.orValue(0) > 0 || request.kind.kind == 'CronJob' && has(status.active))
   validations:
-    {{- if not (include "quorate.hasLegacyInjector" .) }}
     # `warn_of_shared_election` in crates/program/inject/src/candidate.rs has the same rule.
     - expression: >-
         !variables.needsAdvice || variables.elections[0].startsWith(request.namespace + '/') ||
@@ -81,7 +80,6 @@ spec:
         'all workloads that name the election ' + variables.elections[0] + ' have one leader, also across namespaces. If that is ' +
         'meant, add the annotation quorate.dev/shared-election: "true". Otherwise name it $(POD_NAMESPACE)/' + variables.elections[0] +
         ', after you have stopped any pods that run'
-    {{- end }}
     - expression: >-
         !variables.keepsOldPods || variables.elections[0] == '' ||
         variables.elections[0] == variables.elections[1] && variables.keyPrefixes[0] == variables.keyPrefixes[1]

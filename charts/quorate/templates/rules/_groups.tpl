@@ -51,7 +51,7 @@
   monitor. Kubernetes keeps 58 characters of the prefix of a generated name. */ -}}
   {{- $injector := dict
         "isReachable" (or ((.Values.prometheusRule.alerts).InjectorDown).enabled (not (and .Values.networkPolicy.enabled .Values.injector.ingressFrom)))
-        "isMonitored" (and (not (include "quorate.hasLegacyInjector" .)) (or .Values.podMonitor.enabled .Values.serviceMonitor.enabled))
+        "isMonitored" (or .Values.podMonitor.enabled .Values.serviceMonitor.enabled)
         "pods" (printf `{namespace=%q,pod=~"%s.+"}` .Release.Namespace (print $name "-" | trunc 58))
         "deployment" (printf "{namespace=%q,deployment=%q}" .Release.Namespace $name)
         "reports" (printf "{pod_namespace=~%q}" (join "|" $served)) -}}

@@ -91,7 +91,7 @@ none.
   {{- $maxReplicas := empty $scaling.enabled | ternary $replicas (int $scaling.maxReplicas) -}}
   {{- if eq (toString $root.Values.readiness) "leader" -}}
     maxUnavailable: {{ and (le $maxReplicas 100) (include "quorate.hasTrials" $root) | empty | ternary "100%" "99%" }}
-  {{- else if and (eq $replicas 1) (include "quorate.supervisesWork" $root) (not (has (toString $maxSurge) (list "0" "0%"))) -}}
+  {{- else if and (eq $replicas 1) (eq (toString $root.Values.mode) "exec") (not (has (toString $maxSurge) (list "0" "0%"))) -}}
     maxUnavailable: 0
   {{- else -}}
     maxUnavailable: 1

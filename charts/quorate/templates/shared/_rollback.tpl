@@ -18,7 +18,7 @@ part, so the check works during any outage and never delays a rollback. */}}
 {{- define "quorate.voterHistory" -}}
   {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .) -}}
   {{- $earlier := dig "metadata" "annotations" "quorate.dev/voter-history" "" $installed | splitList " " -}}
-  {{- /* A rollback to a revision of version 0.1.0 drops the annotation, but not the later revisions. */ -}}
+  {{- /* The former list always counts, because a rollback to a revision without the annotation drops it. */ -}}
   {{- with include "quorate.encodedFormerVoters" . }}{{ $earlier = append $earlier (sha256sum . | trunc 10) }}{{ end -}}
   {{- append $earlier (include "quorate.votersHash" .) | compact | uniq | join " " -}}
 {{- end -}}

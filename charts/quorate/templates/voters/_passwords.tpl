@@ -52,5 +52,4 @@ previousPassword: {{ default (randAlphaNum 32 | b64enc) (ternary $password $prev
   If the release runs already, keep its present Secret and let nothing prune it, or the work of injected Pods stops:
   {{- " set" }} bundledVoters.existingSecret={{ include "quorate.fullname" . }}-voters{{ if .Values.bundledVoters.existingSecret }} if the release has used that generated Secret so far{{ end }}.
   {{- with include "quorate.otherNamespaces" . | fromJsonArray }} First annotate its copies in {{ join ", " . }} with helm.sh/resource-policy=keep, or Helm deletes them.{{ end }}
-  {{- if include "quorate.manifestsOlderThan" (list . "0.5.0") }} With this image, a new Secret needs the keys password and previousPassword.{{ end }}
 {{- end -}}
