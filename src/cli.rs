@@ -28,7 +28,6 @@ mod registry_flags;
 mod reset;
 mod resign;
 mod run;
-mod since;
 mod status;
 mod switchover;
 mod tips;

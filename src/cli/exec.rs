@@ -20,17 +20,16 @@ use quorate_supervisor::isolation::PidNamespace;
 
 use super::flags::{ConfigFlags, parse_duration, parse_positive_duration};
 use super::health_flags::HealthFlags;
-use super::since::{self, SINCE_0_2, SINCE_0_3, SINCE_0_7};
 use super::variables::{self, EnvFlagValues};
 use super::{Exit, Supervision, output, with_candidate_config};
 
 /// Run a command only on the leader, and stop it before another candidate leads
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = variables::move_env_to_help, groups = since::version_arg_groups())]
+#[command(after_help = EXAMPLES, mut_args = variables::move_env_to_help)]
 #[command(group = ArgGroup::new("gives_up").args(["once", "acquire_timeout"]).multiple(true))]
 pub(super) struct ExecArguments {
     /// Run a job on one of the hosts that start it within 30s; the others exit with 0
-    #[arg(long, group = SINCE_0_3)]
+    #[arg(long)]
     once: bool,
     /// The signal that asks the command to stop. A shell forwards no signals and ignores WINCH, so write
     /// `sh -c 'exec ./server'` [default: TERM]
@@ -46,17 +45,17 @@ pub(super) struct ExecArguments {
     /// container restarts. With several elections, a failure in one does not end the others. With --once,
     /// exit also skips the hold, so that a retry can begin
     #[arg(long, value_enum, default_value_t = OnFailureFlag::Continue)]
-    #[arg(env = "QUORATE_ON_FAILURE", group = SINCE_0_2)]
+    #[arg(env = "QUORATE_ON_FAILURE")]
     on_failure: OnFailureFlag,
     /// A directory that outlives this process, for the count of its crashes, for which revisions are proven,
     /// and for --crash-release
-    #[arg(long, group = SINCE_0_2, value_name = "DIRECTORY")]
+    #[arg(long, value_name = "DIRECTORY")]
     state_dir: Option<PathBuf>,
     /// After the leader's container is killed, release its lease at the restart. auto: if
     /// Quorate is process 1, and --state-dir is on tmpfs; never: let the lease expire, so that effects of the
     /// killed work, such as a running SQL statement, have longer to end
     #[arg(long, value_enum, default_value_t = CrashRelease::Auto, value_name = "WHEN")]
-    #[arg(env = "QUORATE_CRASH_RELEASE", group = SINCE_0_7)]
+    #[arg(env = "QUORATE_CRASH_RELEASE")]
     crash_release: CrashRelease,
     /// After leadership was lost: campaign again, or exit with 75. A leader that was killed because it could
     /// not run in time exits with 75 anyway [default: restandby; with --acquire-timeout and --on-exit exit:
@@ -88,7 +87,7 @@ pub(super) struct ExecArguments {
     /// started finish. Then stop them, with a warning
     /// [default: 30s for a job; 1s for a service, and as process 1 of a container]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_duration)]
-    #[arg(env = "QUORATE_CHILDREN_TIMEOUT", group = SINCE_0_3)]
+    #[arg(env = "QUORATE_CHILDREN_TIMEOUT")]
     children_timeout: Option<Duration>,
     #[arg(
         long,

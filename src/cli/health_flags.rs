@@ -9,7 +9,6 @@ use quorate_supervisor::gate::health::{
 };
 
 use super::flags::{parse_duration, parse_positive_duration};
-use super::since::SINCE_0_3;
 
 /// Unhealthy work makes its leader hand over.
 #[derive(Debug, Args)]
@@ -31,7 +30,7 @@ pub(super) struct HealthFlags {
     /// Send the httpGet or grpc of a probe in a pod's manifest, such as {"grpc":{"port":9000}}: for HTTPS,
     /// headers or gRPC
     #[arg(long = "health-probe", group = "probe", value_name = "JSON", value_parser = str::parse::<HealthRequest>)]
-    #[arg(env = "QUORATE_HEALTH_PROBE", group = SINCE_0_3)]
+    #[arg(env = "QUORATE_HEALTH_PROBE")]
     request: Option<HealthRequest>,
     /// Time between health checks
     #[arg(long = "health-interval", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = parse_positive_duration)]

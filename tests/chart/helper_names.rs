@@ -61,10 +61,7 @@ fn helpers_after(keyword: &str, chart: &Path) -> BTreeSet<String> {
 fn included_helpers_are_defined() {
     // Shared templates include these only for values that the other chart has: `mode: agent`, `bundledVoters`
     // and `injector`.
-    let unreachable = [
-        (chart(), vec!["socket"]),
-        (library_chart(), vec!["bundledCapacity", "injectorName"]),
-    ];
+    let unreachable = [(chart(), vec!["socket"]), (library_chart(), vec!["bundledCapacity", "injectorName"])];
     for (chart, unreachable) in unreachable {
         let included = helpers_after("include", &chart);
         let defined = helpers_after("define", &chart);

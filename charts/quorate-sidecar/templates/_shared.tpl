@@ -211,30 +211,6 @@ serverName: {{ . | quote }}
 --config: QUORATE_CONFIG
 {{- end -}}
 
-{{/* The first version with each flag of `exec` that 0.1.0 lacks. Written by `make pages`: change the flag, not this. */}}
-{{- define "quorate-sidecar.flagVersions" -}}
---once: 0.3.0
---on-failure: 0.2.0
---state-dir: 0.2.0
---crash-release: 0.7.0
---children-timeout: 0.3.0
---health-probe: 0.3.0
---startup-probe: 0.2.0
---liveness-probe: 0.2.0
---readiness-probe: 0.2.0
---other-container-probe: 0.2.0
---post-start: 0.2.0
---pre-stop: 0.2.0
---probe-host: 0.2.0
---revision: 0.2.0
---workload: 0.2.0
---min-ready: 0.2.0
---trials: 0.3.0
---trial-timeout: 0.2.0
---unready-timeout: 0.2.0
---termination-log: 0.3.0
-{{- end -}}
-
 {{/* The namespaces that the release serves. */}}
 
 {{/* The release's own namespace and the listed ones, unique and sorted. Returns a JSON list. */}}

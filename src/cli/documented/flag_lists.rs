@@ -10,13 +10,17 @@ use quorate_testkit::manual::sync_page;
 
 use super::is_config_key_flag;
 use crate::cli::exec::ExecArguments;
-use crate::cli::since;
 
 const SERVICE_FLAGS_START: &str = "\
 //! Written by `make pages` from the flags in src/cli: change those, not this.
 
 /// The flags that declare an `env`. The libraries need them, too, to tell their variables from misspelt ones.
 pub const SERVICE_FLAGS: &[&str] = &[
+";
+
+const FLAG_VARIABLES_START: &str = "\
+{{/* The variable of each flag of the configuration. Written by `make pages`: change the flag, not this. */}}
+{{- define \"quorate.flagVariables\" -}}
 ";
 
 #[test]
@@ -34,25 +38,12 @@ fn generated_service_flags_match_exec_flags() {
 }
 
 #[test]
-fn chart_template_matches_flag_variables_and_versions() {
+fn chart_template_matches_flag_variables() {
     let of_keys = KEYS.iter().filter_map(|key| Some((key.flag?.to_owned(), environment_name(key.path))));
     let variables = of_keys.chain([("--config".to_owned(), CONFIG_FILE_VARIABLE.to_owned())]);
-    let versions = since::flags_with_min_version::<ExecArguments>()
-        .into_iter()
-        .map(|(flag, since)| (flag, format!("{since}.0")));
-    let parts = [
-        template("flagVariables", "The variable of each flag of the configuration", variables),
-        template("flagVersions", "The first version with each flag of `exec` that 0.1.0 lacks", versions),
-    ];
-    sync_page("../charts/quorate/templates/shared/_flags.tpl", &parts.join("\n"));
-}
-
-/// A named template of Helm that renders a map in YAML.
-fn template(name: &str, meaning: &str, entries: impl Iterator<Item = (String, String)>) -> String {
-    let mut text = format!("{{{{/* {meaning}. Written by `make pages`: change the flag, not this. */}}}}\n");
-    writeln!(text, "{{{{- define \"quorate.{name}\" -}}}}").unwrap();
-    for (flag, value) in entries {
-        writeln!(text, "{flag}: {value}").unwrap();
+    let mut text = FLAG_VARIABLES_START.to_owned();
+    for (flag, variable) in variables {
+        writeln!(text, "{flag}: {variable}").unwrap();
     }
-    text + "{{- end -}}\n"
+    sync_page("../charts/quorate/templates/shared/_flags.tpl", &(text + "{{- end -}}\n"));
 }

@@ -5,8 +5,6 @@ use std::str::FromStr;
 use clap::Args;
 use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook, Lifecycle};
 
-use crate::cli::since::SINCE_0_2;
-
 #[derive(Debug, Args)]
 #[command(
     next_help_heading = "Probes and hooks of the work (as in a pod's manifest, in JSON, with numbers for ports)"
@@ -15,32 +13,26 @@ pub(super) struct LifecycleFlags {
     /// A probe that must pass after each start of the command, before the other probes run. If it fails, the
     /// leader hands over
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
-    #[arg(group = SINCE_0_2)]
     startup_probe: Option<ContainerProbe>,
     /// A probe of the running command. If it fails, the leader hands over
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
-    #[arg(group = SINCE_0_2)]
     liveness_probe: Option<ContainerProbe>,
     /// While this probe fails, the command keeps running, but is not ready
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
-    #[arg(group = SINCE_0_2)]
     readiness_probe: Option<ContainerProbe>,
     /// A probe of another container in the pod. The command is not ready until that has passed once.
     /// Repeatable
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
-    #[arg(group = SINCE_0_2)]
     other_container_probe: Vec<ContainerProbe>,
     /// A hook that runs after each start of the command. If it fails, the leader hands over
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = Hook::from_str)]
-    #[arg(group = SINCE_0_2)]
     post_start: Option<Hook>,
     /// A hook that runs before the stop signal at each handover, within timing.drainTimeout. It is left out
     /// if renewals fail
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = Hook::from_str)]
-    #[arg(group = SINCE_0_2)]
     pre_stop: Option<Hook>,
     /// The host of probes and hooks that name none
-    #[arg(long, group = SINCE_0_2, value_name = "HOST", default_value = "localhost")]
+    #[arg(long, value_name = "HOST", default_value = "localhost")]
     probe_host: String,
 }
 

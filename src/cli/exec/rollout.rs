@@ -8,7 +8,6 @@ use quorate_agent::exec::RolloutSettings;
 use quorate_steering::MAX_TRIALS;
 
 use crate::cli::flags::{parse_duration, parse_positive_duration};
-use crate::cli::since::{SINCE_0_2, SINCE_0_3};
 
 #[derive(Debug, Args)]
 #[command(
@@ -16,33 +15,30 @@ use crate::cli::since::{SINCE_0_2, SINCE_0_3};
 )]
 pub(super) struct RolloutFlags {
     /// The revision of this pod, such as its label pod-template-hash. Empty: there are no trials
-    #[arg(long, group = SINCE_0_2, requires = "workload", value_name = "NAME")]
+    #[arg(long, requires = "workload", value_name = "NAME")]
     revision: Option<String>,
     /// The workload that this pod belongs to; the same for all revisions
-    #[arg(long, group = SINCE_0_2, value_name = "NAMESPACE/KIND/NAME")]
+    #[arg(long, value_name = "NAMESPACE/KIND/NAME")]
     workload: Option<String>,
     /// How long work must be ready to prove its revision
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = parse_duration)]
-    #[arg(group = SINCE_0_2)]
     min_ready: Duration,
     /// How many trials a new revision gets, from 1 to 3. Each stops the old work, which has to start again if
     /// the trial fails
     #[arg(long, allow_hyphen_values = true, value_name = "N", default_value = "1", value_parser = parse_trials)]
-    #[arg(group = SINCE_0_3)]
     trials: u32,
     /// Hand back to a proven revision if work on trial is not ready after this time [default: what the probes
     /// allow, plus 2m, or twice the time that the proven work took if that is longer; each
     /// `quorate switchover --to` doubles it]
-    #[arg(long, group = SINCE_0_2, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_positive_duration)]
+    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_positive_duration)]
     trial_timeout: Option<Duration>,
     /// Hand over to a standby if the work fails its readiness probe for this time. Not with --on-exit exit,
     /// because a job would begin again
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "5m", value_parser = parse_positive_duration)]
-    #[arg(group = SINCE_0_2)]
     unready_timeout: Duration,
     /// On exit, append the reason why the revision has failed to this existing file
     /// [default: the container's terminationMessagePath]
-    #[arg(long, group = SINCE_0_3, value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     termination_log: Option<PathBuf>,
 }
 

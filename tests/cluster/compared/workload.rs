@@ -83,7 +83,9 @@ impl<'a> Workload<'a> {
             std::fs::write(&file, manifest.to_string()).unwrap();
             let voters = EXTERNAL_VOTER_FLAGS.split(" --options").next().unwrap();
             let path = file.path().display();
-            shared.terminal.run(&format!("cat {path} | quorate inject {voters} {flags} | kubectl apply -f -"));
+            shared
+                .terminal
+                .run(&format!("cat {path} | quorate inject {voters} {flags} | kubectl apply -f -"));
         } else {
             shared.namespace.apply(&manifest.to_string());
         }
