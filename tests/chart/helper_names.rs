@@ -10,19 +10,8 @@ use quorate_testkit::process::stdout_of;
 use super::harness::{chart, library_chart};
 
 /// The helpers that a parent chart may call. They keep their names and arguments.
-const PUBLIC_IN_CHART: [&str; 11] = [
-    "name",
-    "fullname",
-    "labels",
-    "selector",
-    "candidate",
-    "voter",
-    "injector",
-    "serviceAccount",
-    "election",
-    "voterName",
-    "injectorName",
-];
+const PUBLIC_IN_CHART: [&str; 8] =
+    ["name", "fullname", "labels", "selector", "serviceAccount", "election", "voterName", "injectorName"];
 const PUBLIC_IN_LIBRARY: [&str; 18] = [
     "configMap",
     "prometheusRule",
