@@ -112,8 +112,6 @@ timing:
   drainTimeout: ""
 ## @param watchdog What happens to the sidecar if it was suspended past the end of its lease: `none`, `exit` or `kill`. Defaults to `none`. It never ends the worker
 watchdog: ""
-## @param hardFence Former name of `watchdog`
-hardFence: ""
 ## @param onEpochReset What to do if a majority of the voters has lost its data: `continue`, or `halt` until an operator resets them. A Pod that starts when all voters are empty does not halt
 onEpochReset: continue
 log:

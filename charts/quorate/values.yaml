@@ -180,8 +180,6 @@ timing:
   drainTimeout: ""
 ## @param watchdog What happens if the work has not stopped in time: `none`, `exit` (Quorate exits) or `kill` (the kernel kills it). Defaults to `kill` in mode `exec`, and otherwise to `none`
 watchdog: ""
-## @param hardFence Former name of `watchdog`
-hardFence: ""
 ## @param onEpochReset What to do if a majority of the voters has lost its data: `continue`, or `halt` until an operator resets them. A Pod that starts when all voters are empty does not halt
 onEpochReset: continue
 log:

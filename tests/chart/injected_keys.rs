@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::harness::{chart, object, objects, rendered_with};
 
 /// The keys that the chart can write and that injected Pods do not get, each with the reason.
-const LEFT_OUT: [(&str, &str); 9] = [
+const LEFT_OUT: [(&str, &str); 8] = [
     ("election", "each workload has its own election"),
     ("electionFile", "each workload has its own elections, and mounts no such file"),
     ("metrics", "it names the release's own set of elections"),
@@ -18,7 +18,6 @@ const LEFT_OUT: [(&str, &str); 9] = [
     ("http", "each workload has its own port"),
     ("statusFile", "the path is in a volume of the release's own Pods"),
     ("watchdog", "the right value depends on how the workload is wrapped"),
-    ("hardFence", "it is the former name of watchdog"),
     ("gates", "they need rights that only the release's own service account has"),
 ];
 

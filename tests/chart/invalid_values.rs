@@ -6,10 +6,7 @@ use super::harness::{BUNDLED_VOTERS, HELMS, chart, template};
 const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
     (&["extraArgs={--election,other}"], &["extraArgs has --election", "set election"]),
     (&["extraArgs[0]=--ttl=100ms"], &["extraArgs has --ttl", "set timing.ttl"]),
-    (
-        &["watchdog=kill", "hardFence=exit"],
-        &["watchdog=kill contradicts hardFence=exit", "keep one of the two"],
-    ),
+    (&["hardFence=kill"], &["hardFence"]),
     (&["renderedOnly=true"], &["new passwords each time", "bundledVoters.existingSecret"]),
     (&["timing.ttl=999ms"], &["timing.ttl=999ms must be from 1s to 10m"]),
     (&["timing.ttl=10m1s"], &["timing.ttl=10m1s must be from 1s to 10m"]),

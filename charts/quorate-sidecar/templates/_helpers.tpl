@@ -76,7 +76,7 @@ could look up. */}}
 {{- if include "quorate-sidecar.isAgent" . -}}
 {{- $health := default dict .Values.health -}}
 {{- $candidateSettings := dict "elections" .Values.elections "health.http" $health.http "health.command" $health.command
-    "readiness" (eq (toString .Values.readiness) "leader") "watchdog" (has (include "quorate-sidecar.watchdog" .) (list "exit" "kill")) -}}
+    "readiness" (eq (toString .Values.readiness) "leader") "watchdog" (has .Values.watchdog (list "exit" "kill")) -}}
 {{- range $key, $isSet := $candidateSettings -}}
 {{- if $isSet -}}
 {{- fail (printf "quorate: %s.%s cannot be used with mode=agent, in which the application asks for its leases and keeps them while it is healthy: remove it" $.Chart.Name $key) -}}

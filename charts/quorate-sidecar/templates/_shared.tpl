@@ -63,8 +63,8 @@ timing:
 {{- with .Values.readiness }}
 readiness: {{ . }}
 {{- end }}
-{{- with include "quorate-sidecar.watchdog" . }}
-{{ empty $.Values.watchdog | ternary "hardFence" "watchdog" }}: {{ . }}
+{{- with .Values.watchdog }}
+watchdog: {{ . }}
 {{- end }}
 {{- with include "quorate-sidecar.statusFile" . }}
 statusFile: {{ . }}
@@ -142,16 +142,6 @@ serverName: {{ . | quote }}
 {{/* The value of `trustServers`; empty for the default. */}}
 {{- define "quorate-sidecar.trustServers" -}}
   {{- with .Values.trustServers }}{{ if ne . "none" }}{{ . }}{{ end }}{{ end -}}
-{{- end -}}
-
-{{/* The value of `watchdog`, or of its former name `hardFence`. */}}
-{{- define "quorate-sidecar.watchdog" -}}
-  {{- $watchdog := .Values.watchdog -}}
-  {{- $former := .Values.hardFence -}}
-  {{- if and $watchdog $former (ne $watchdog $former) -}}
-    {{- fail (printf "quorate: watchdog=%s contradicts hardFence=%s, its former name: keep one of the two" $watchdog $former) -}}
-  {{- end -}}
-  {{- $watchdog | default $former | default "" -}}
 {{- end -}}
 
 {{/* The ConfigMap's entry with the names of several elections. Candidates read this file again when it changes. */}}

@@ -48,8 +48,8 @@ needs a message with a remedy. */ -}}
   {{- fail (print "quorate: renderedOnly=true, and the bundled voters would get new passwords each time the chart is rendered.\nFor a new release, name a Secret with the key password in bundledVoters.existingSecret (docs/kubernetes/platforms.md#rendered-manifests).\n" (include "quorate.existingSecretAdvice" .)) -}}
 {{- else if and (eq .Values.readiness "leader") (eq (toString .Values.podDisruptionBudget.enabled) "true") -}}
   {{- fail "quorate: podDisruptionBudget.enabled with readiness=leader: only the leader is ever Ready, so a budget would block every drain of its node: set podDisruptionBudget.enabled=auto or false" -}}
-{{- else if and .Values.elections (ne .Values.mode "exec") (has (include "quorate.watchdog" .) (list "exit" "kill")) -}}
-  {{- fail (printf "quorate: watchdog=%s would end a candidate and with it all of its elections: leave it empty, or set mode=exec" (include "quorate.watchdog" .)) -}}
+{{- else if and .Values.elections (ne .Values.mode "exec") (has .Values.watchdog (list "exit" "kill")) -}}
+  {{- fail (printf "quorate: watchdog=%s would end a candidate and with it all of its elections: leave it empty, or set mode=exec" .Values.watchdog) -}}
 {{- else if and .Values.elections (include "quorate.jobOption" .) -}}
   {{- fail (printf "quorate: work.options has %s, and with elections a Pod leaves most names to others: remove it" (include "quorate.jobOption" .)) -}}
 {{- end -}}
