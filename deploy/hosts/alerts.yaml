@@ -169,45 +169,21 @@ groups:
       # Each candidate exports the times of crashes, evictions and other churn (docs/reference/churn.md): the latest with rank 1, the
       # one before with rank 2, and so on. This rule counts the times in the window, in the fullest list of any present or past
       # candidate. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
-      # The last line drops the count if only older candidates run, as after a rollback.
       - record: quorate:counted_changes
         expr: |-
           sum without (rank) (max by (job, namespace, election, shard, rank) (
             max_over_time(quorate_churn_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
           ) > bool time() - 900)
-          unless on (job, namespace, election) (quorate_quorum{job=~"quorate(-sets)?"} unless on (job, namespace, election) quorate_churn_timestamp_seconds{job=~"quorate(-sets)?"})
       # If the history is lost and the candidates restart, no list is complete. This term still rises with each counted change.
       - record: quorate:churn_term
         expr: |-
           max by (job, namespace, election) (max_over_time(quorate_churn_term{job=~"quorate(-sets)?"}[15m])) > 0
-      # Candidates before 0.5.0 export no such list, so the higher of the next two series is the estimate for them. The first has
-      # only crashes, lost leases and failed work.
-      - record: quorate:unplanned_changes
-        expr: |-
-          count without (rank) (max by (job, namespace, election, rank) (
-            max_over_time(quorate_unplanned_change_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
-          ) > time() - 900)
-      # The second includes rollouts. Each leader has a new term, but so has each pod of a CronJob. A set gets its average.
-      - record: quorate:estimated_changes
-        expr: |-
-          changes(max by (job, namespace, election) (
-            quorate_term{job=~"quorate(-sets)?",pod!~".+-[23][0-9]{7}-.{5}"} > 0
-              unless ignoring (election, rank) quorate_churn_timestamp_seconds{job=~"quorate(-sets)?",shard="",rank="1"}
-          )[15m:15s])
-          or floor(
-            sum by (job, namespace, election) (max without () (
-              increase(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_released|elected_expired"}[15m])
-            )) / max by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"} > 0)
-          )
-      # The higher of the two counts, or else the estimate. In the job `quorate`, the name of a shard becomes the label `election`.
+      # The higher of the two counts. In the job `quorate`, the name of a shard becomes the label `election`.
       - record: quorate:lease_churn
         expr: |-
           changes(quorate:churn_term{job=~"quorate(-sets)?"}[15m]) > quorate:counted_changes{job=~"quorate(-sets)?"}
           or max without (shard) (label_replace(quorate:counted_changes{job="quorate"}, "election", "$1", "shard", "(.+)"))
           or quorate:counted_changes{job="quorate-sets"}
-          or quorate:estimated_changes{job=~"quorate(-sets)?"}
-            unless quorate:estimated_changes{job=~"quorate(-sets)?"} < quorate:unplanned_changes{job=~"quorate(-sets)?"}
-          or quorate:unplanned_changes{job=~"quorate(-sets)?"}
       # An alert with the label `shard` replaces the alert for its whole set.
       - alert: QuorateLeaseChurn
         expr: |-
@@ -220,7 +196,8 @@ groups:
             The leader of {{ with $labels.shard }}{{ . }} in {{ end }}{{ $labels.namespace }}/{{ $labels.election }} changed
             {{ $value | humanize }} times in 15 minutes, not counting rollouts.
           runbook: docs/reference/alerts.md#quorateleasechurn
-      # No alert reads the next three series: the threshold, the changes that do not count as churn, and all changes.
+      # No alert reads the next four series: the threshold, the changes that do not count as churn, all changes, and those from crashes,
+      # lost leases and failed work.
       - record: quorate:lease_churn_threshold
         expr: |-
           0 * quorate:lease_churn{job=~"quorate(-sets)?"} + 4
@@ -231,8 +208,12 @@ groups:
           ) > bool time() - 900)
       - record: quorate:leader_changes
         expr: |-
-          (quorate:lease_churn{job=~"quorate(-sets)?"} + quorate:replaced_candidates{job=~"quorate(-sets)?"} or quorate:estimated_changes{job=~"quorate(-sets)?"})
-            and quorate:lease_churn{job=~"quorate(-sets)?"}
+          quorate:lease_churn{job=~"quorate(-sets)?"} + quorate:replaced_candidates{job=~"quorate(-sets)?"}
+      - record: quorate:unplanned_changes
+        expr: |-
+          count without (rank) (max by (job, namespace, election, rank) (
+            max_over_time(quorate_unplanned_change_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
+          ) > time() - 900)
 
       # The second part keeps the alert firing for another minute, so that it inhibits QuorateNoLeader until a leader is
       # elected.
@@ -380,7 +361,7 @@ groups:
             quorate_set_size{job=~"quorate(-sets)?"} > 0 or quorate_is_leader{job="quorate"}
           )) > 1)[5m:1m]) >= 5
       # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
-      # stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
+      # stay for 2m. quorate_set_able is for a whole set, in which a candidate may be inert for only some elections. The
       # second part accepts a standby in another cluster. One replica may be intended, so the last part demands that there was
       # a standby for 5m.
       - alert: QuorateNoStandby
@@ -390,9 +371,7 @@ groups:
               (quorate_set_size{job=~"quorate(-sets)?"}
                 or quorate_is_leader{job="quorate"} unless ignoring (election) quorate_set_able{job="quorate"} == 0)
                 unless quorate_set_able{job=~"quorate(-sets)?"} == 0
-                unless quorate_set_size{job=~"quorate(-sets)?"} == 0
                 unless ignoring (reason) quorate_inert{job=~"quorate(-sets)?"} == 1
-                unless sum without (voter) (quorate_voter_up{job=~"quorate(-sets)?"}) < quorate_quorum{job=~"quorate(-sets)?"}
             ))
             or max by (job, namespace, election) (
               quorate_set_leaderless{job=~"quorate(-sets)?"} == 0
@@ -476,12 +455,11 @@ groups:
                 unless quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"} == quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"} offset 30m
             )
           )
-      # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
+      # This series rises only at a reset, whereas increase() fluctuates.
       - record: quorate:last_epoch_reset
         expr: |-
           sum by (job, namespace, election, kind) (max without () (
             max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
-            or last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
           )) and on (job, namespace, election, kind) quorate:epoch_resets{job=~"quorate(-sets)?"}
       # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
       - record: quorate:epoch_reset_time
@@ -492,9 +470,7 @@ groups:
           ))
       - record: quorate:highest_term
         expr: |-
-          max by (job, namespace, election) (
-            quorate_set_highest_term{job=~"quorate(-sets)?"} or ignoring (election) quorate_term{job=~"quorate(-sets)?"}
-          ) > 0
+          max by (job, namespace, election) (quorate_set_highest_term{job=~"quorate(-sets)?"}) > 0
       - record: quorate:term_growth_time
         expr: |-
           timestamp(quorate:highest_term{job=~"quorate(-sets)?"} > max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[10800s] offset 1ms))

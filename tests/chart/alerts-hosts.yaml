@@ -100,24 +100,6 @@ tests:
         eval_time: 4m
         exp_samples: [{labels: '{alertname="QuorateNoLeader", election="waiting"}', value: 1}]
 
-  - name: before 0.5.0, a loop of restarts is churn, and so are two deployments behind agents
-    interval: 1m
-    input_series:
-      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="deployed", pod="a", election="deployed"}', values: 1x25}
-      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="deployed", pod="a", kind="lock"}', values: 0x25}
-      - {series: 'quorate_transitions_total{job="quorate-sets", namespace="n", service="deployed", pod="a", election="deployed", reason="resigned"}', values: 0x17 1 1 2x5}
-      - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="deployed", pod="b", election="deployed"}', values: 1x25}
-      - {series: 'quorate_leases_held{job="quorate-sets", namespace="n", service="deployed", pod="b", kind="lock"}', values: 0x25}
-      - {series: 'quorate_transitions_total{job="quorate-sets", namespace="n", service="deployed", pod="b", election="deployed", reason="resigned"}', values: 0x18 1 1 2x4}
-      - {series: 'quorate_term{job="quorate-sets", namespace="n", service="deployed", pod="a", election="work"}', values: 1x17 2 3 4 5x4}
-      - {series: 'quorate_start_timestamp_seconds{job="quorate", namespace="n", election="looping", pod="a"}', values: 0x17 1070 1130 1190 1250x4}
-      - {series: 'quorate_quorum{job="quorate", namespace="n", election="looping", pod="a"}', values: 2x25}
-      - {series: 'quorate_term{job="quorate", namespace="n", election="looping", pod="a"}', values: 1x17 2 3 4 5x4}
-    promql_expr_test:
-      - expr: 'group by (election) (count_over_time(ALERTS{alertname="QuorateLeaseChurn"}[1h]))'
-        eval_time: 23m
-        exp_samples: [{labels: '{election="looping"}', value: 1}, {labels: '{election="work"}', value: 1}]
-
   - name: two leaders whose hosts each scrape localhost
     interval: 15s
     input_series:

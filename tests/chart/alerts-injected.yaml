@@ -175,16 +175,6 @@ tests:
         eval_time: 4m
         exp_samples: []
 
-  - name: the churn of pods before 0.5.0 is reported under the name of its election
-    interval: 1m
-    input_series:
-      - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '2x4'}
-      - {series: 'quorate_term{namespace="n",quorate_dev_release="release",election="x",pod="a"}', values: '1+1x4'}
-    promql_expr_test:
-      - expr: 'group by (election, shard) (count_over_time(ALERTS{alertname="QuorateLeaseChurn",alertstate="firing"}[1h]))'
-        eval_time: 4m
-        exp_samples: [{labels: '{election="x"}', value: 1}]
-
   - name: a missing standby is reported under the name of its election
     interval: 1m
     input_series:

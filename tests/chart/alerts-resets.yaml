@@ -6,21 +6,22 @@ tests:
     interval: 1m
     input_series:
       - {series: 'quorate_epoch_resets_total{namespace="grown",election="l",kind="forgotten"}', values: '0 0 1x4'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{namespace="grown",election="l",kind="forgotten"}', values: '0 0 110x4'}
       - {series: 'quorate_set_highest_term{namespace="grown",election="l"}', values: '7 7 0 9x3'}
-      - {series: 'quorate_epoch_resets_total{namespace="earlier-release",election="l",kind="forgotten"}', values: '0 0 1x4'}
-      - {series: 'quorate_term{namespace="earlier-release",election="l"}', values: '7 7 0 9x3'}
       - {series: 'quorate_epoch_resets_total{namespace="fallen",election="l",kind="forgotten"}', values: '0 0 1x4'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{namespace="fallen",election="l",kind="forgotten"}', values: '0 0 110x4'}
       - {series: 'quorate_set_highest_term{namespace="fallen",election="l"}', values: '7 7 0 3 4x2'}
       - {series: 'quorate_epoch_resets_total{namespace="leaderless",election="l",kind="forgotten"}', values: '0 0 1x4'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{namespace="leaderless",election="l",kind="forgotten"}', values: '0 0 110x4'}
       - {series: 'quorate_set_highest_term{namespace="leaderless",election="l"}', values: '6 7 0x4'}
       - {series: 'quorate_epoch_resets_total{namespace="unknown",election="l",kind="forgotten"}', values: '0 0 1x4'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{namespace="unknown",election="l",kind="forgotten"}', values: '0 0 110x4'}
       - {series: 'quorate_set_highest_term{namespace="unknown",election="l"}', values: '0 0 0 9x3'}
     promql_expr_test:
       - expr: 'count by (namespace, severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
         eval_time: 6m
         exp_samples:
           - {labels: '{namespace="grown",severity="warning"}', value: 1}
-          - {labels: '{namespace="earlier-release",severity="warning"}', value: 1}
           - {labels: '{namespace="fallen",severity="critical"}', value: 1}
           - {labels: '{namespace="leaderless",severity="critical"}', value: 1}
           - {labels: '{namespace="unknown",severity="critical"}', value: 1}
@@ -60,6 +61,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1x5'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{election="l",kind="forgotten"}', values: '0 50x5'}
       - {series: 'quorate_set_highest_term{election="l"}', values: '7 9 9 0x3'}
     promql_expr_test:
       - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
@@ -70,6 +72,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1 stale'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{election="l",kind="forgotten"}', values: '0 50 stale'}
       - {series: 'quorate_set_highest_term{election="l"}', values: '7 9 stale'}
     promql_expr_test:
       - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
@@ -80,6 +83,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0x2 1x3'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{election="l",kind="forgotten"}', values: '0x2 170x3'}
       - {series: 'quorate_set_highest_term{election="l"}', values: '6 7x5'}
     promql_expr_test:
       - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
@@ -90,6 +94,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 0 1x4'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{election="l",kind="forgotten"}', values: '0 0 110x4'}
       - {series: 'quorate_set_highest_term{election="l"}', values: '7 9x5'}
     promql_expr_test:
       - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
@@ -100,6 +105,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1 1 2x3'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{election="l",kind="forgotten"}', values: '0 50 50 170x3'}
       - {series: 'quorate_set_highest_term{election="l"}', values: '7 9 9 0x3'}
     promql_expr_test:
       - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[30s]))'
@@ -117,10 +123,11 @@ tests:
         eval_time: 35m
         exp_samples: [{labels: '{severity="warning"}', value: 1}]
 
-  - name: neither failed scrapes nor a restart of a pod before 0.5.0 are a further reset
+  - name: neither failed scrapes nor a restart are a further reset
     interval: 1m
     input_series:
       - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1x4 _ 1x4 0x26'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{election="l",kind="forgotten"}', values: '0 50x4 _ 50x4 0x26'}
       - {series: 'quorate_set_highest_term{election="l"}', values: '7 9x36'}
     promql_expr_test:
       - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
@@ -138,10 +145,11 @@ tests:
         eval_time: 6m
         exp_samples: [{labels: '{severity="critical"}', value: 1}]
 
-  - name: the term falls at a second reset, which a restarted pod before 0.5.0 counts as its first
+  - name: the term falls at a second reset, which a restarted process counts as its first
     interval: 1m
     input_series:
       - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1x4 0 0 1x8'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{election="l",kind="forgotten"}', values: '0 50x4 0 0 470x8'}
       - {series: 'quorate_set_highest_term{election="l"}', values: '7 9x6 3x8'}
     promql_expr_test:
       - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[30s]))'
@@ -163,15 +171,6 @@ tests:
       - {series: 'quorate_last_clock_trip_timestamp_seconds{election="l"}', values: '0 2400x50'}
     promql_expr_test:
       - {expr: 'ALERTS{alertname="QuorateClockTrip"}', eval_time: 42m, exp_samples: []}
-
-  - name: a crash counts after a rollback to 0.4.0
-    interval: 1m
-    input_series:
-      - {series: 'quorate_churn_timestamp_seconds{election="l",pod="new",rank="1"}', values: '0 0 stale'}
-      - {series: 'quorate_quorum{election="l",pod="old"}', values: '2x9'}
-      - {series: 'quorate_unplanned_change_timestamp_seconds{election="l",pod="old",rank="1"}', values: '0x4 270x4'}
-    promql_expr_test:
-      - {expr: 'sum(quorate:lease_churn)', eval_time: 8m, exp_samples: [{labels: '{}', value: 1}]}
 
   - name: crashes add up although each restarted candidate knows only the last one
     interval: 1m

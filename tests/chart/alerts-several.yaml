@@ -50,14 +50,6 @@ tests:
               description: 65 leaders of n/l were seen at the same time, more than one per election.
               runbook: docs/reference/alerts.md#quoratesplitbrain
 
-  - name: each of many elections may be handed over as often as a single one
-    interval: 15s
-    input_series:
-      - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '64x200'}
-      - {series: 'quorate_transitions_total{reason="elected_released",namespace="n",election="l",pod="a"}', values: '64x80 64+4x60 304x60'}
-    alert_rule_test:
-      - {eval_time: 33m, alertname: QuorateLeaseChurn}
-
   - name: one candidate is left, and then none is scraped
     interval: 15s
     input_series:
@@ -81,39 +73,13 @@ tests:
               runbook: docs/reference/alerts.md#quoratemetricsabsent
 
   # Processes that restart and pods that come and go, in the form of alerts-restarts.yaml.
-  - name: a candidate before 0.5.0 wins all elections of a set again every minute
-    interval: 15s
-    input_series:
-      - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '64x30'}
-      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="a",reason="elected_released"}', values: '0x3 64x3 128x3 192x3 256x14'}
-    promql_expr_test:
-      - expr: &fired 'group by (alertname) (count_over_time(ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"}[2h]))'
-        eval_time: 6m
-        exp_samples:
-          - {labels: '{alertname="QuorateLeaseChurn"}', value: 1}
-
-  - name: an installation of a set and a rollout are not churn
-    interval: 15s
-    input_series:
-      - {series: 'quorate_set_size{namespace="n",election="l",pod="x"}', values: '_x8 64x20'}
-      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="a",reason="elected_released"}', values: '64x9 stale'}
-      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="b",reason="elected_released"}', values: '32x11 stale'}
-      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="c",reason="elected_released"}', values: '21x13 stale'}
-      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="x",reason="elected_released"}', values: '_x8 16 21x20'}
-      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="y",reason="elected_released"}', values: '_x10 16 21x20'}
-      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="z",reason="elected_released"}', values: '_x12 16 21x20'}
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 6m
-        exp_samples: []
-
   - name: all candidates of a set restart before they have counted a minute without a leader
     interval: 15s
     input_series:
       - {series: 'quorate_set_leaderless_seconds{namespace="n",election="l",pod="a"}', values: '0 15 30 stale _x8 0 15 30 stale _x8 0 15 30 stale _x8 0 15 30 stale _x8'}
       - {series: 'quorate_set_leaderless{namespace="n",election="l",pod="a"}', values: '64 64 64 stale _x8 64 64 64 stale _x8 64 64 64 stale _x8 64 64 64 stale _x8'}
     promql_expr_test:
-      - expr: *fired
+      - expr: &fired 'group by (alertname) (count_over_time(ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"}[2h]))'
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="QuorateNoLeader"}', value: 1}

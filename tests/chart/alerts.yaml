@@ -125,19 +125,13 @@ tests:
               description: 2 leaders of n/l were seen at the same time, more than one per election.
               runbook: docs/reference/alerts.md#quoratesplitbrain
 
-  - name: churn counts candidates that are born with a victory and die within the window
+  - name: four changes of leader count as churn
     interval: 15s
     input_series:
-      - {series: 'quorate_term{namespace="n",election="l",pod="a"}', values: '1x69 2x9 3x7 4x4 5x7'}
-      - {series: 'quorate_quorum{namespace="n",election="l",pod="a"}', values: '2x170'}
-      - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="a"}', values: '1x100'}
-      - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="b"}', values: '_x70 1x8 stale'}
-      - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="c"}', values: '_x80 1x8 stale'}
-      - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="d"}', values: '_x88 1x4 2x20'}
-    promql_expr_test:
-      - expr: sum by (namespace, election) (increase(quorate_elections_total{result="won"}[15m]))
-        eval_time: 25m
-        exp_samples: [{labels: '{namespace="n",election="l"}', value: 1.0416666666666667}] # the naive rule sees one of four
+      - {series: 'quorate_churn_timestamp_seconds{namespace="n",election="l",pod="a",rank="1"}', values: '_x95 1400x5'}
+      - {series: 'quorate_churn_timestamp_seconds{namespace="n",election="l",pod="a",rank="2"}', values: '_x95 1300x5'}
+      - {series: 'quorate_churn_timestamp_seconds{namespace="n",election="l",pod="a",rank="3"}', values: '_x95 1200x5'}
+      - {series: 'quorate_churn_timestamp_seconds{namespace="n",election="l",pod="a",rank="4"}', values: '_x95 1100x5'}
     alert_rule_test:
       - eval_time: 25m
         alertname: QuorateLeaseChurn
@@ -147,26 +141,6 @@ tests:
               summary: Leadership changes hands too often.
               description: The leader of n/l changed 4 times in 15 minutes, not counting rollouts.
               runbook: docs/reference/alerts.md#quorateleasechurn
-
-  - name: a clean rolling restart of three candidates is not churn
-    interval: 15s
-    input_series:
-      - {series: 'quorate_term{namespace="n",election="l",pod="a"}', values: '1x80 stale'}
-      - {series: 'quorate_quorum{namespace="n",election="l",pod="a"}', values: '2x170'}
-      - {series: 'quorate_term{namespace="n",election="l",pod="b"}', values: '1x80 2x3 stale'}
-      - {series: 'quorate_quorum{namespace="n",election="l",pod="b"}', values: '2x170'}
-      - {series: 'quorate_term{namespace="n",election="l",pod="c"}', values: '1x80 2x2 3x3 stale'}
-      - {series: 'quorate_quorum{namespace="n",election="l",pod="c"}', values: '2x170'}
-      - {series: 'quorate_term{namespace="n",election="l",pod="x"}', values: '_x84 3x2 4x40'}
-      - {series: 'quorate_quorum{namespace="n",election="l",pod="x"}', values: '2x170'}
-      - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="a"}', values: '1x80 stale'}
-      - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="b"}', values: '0x80 1x3 stale'}
-      - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="c"}', values: '0x83 1x3 stale'}
-      - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="x"}', values: '_x84 0x2 1x40'}
-      - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="y"}', values: '_x86 0x40'}
-    alert_rule_test:
-      - {eval_time: 21m, alertname: QuorateLeaseChurn}
-      - {eval_time: 25m, alertname: QuorateLeaseChurn}
 
   - name: five voters, of which two, then three are away
     interval: 15s
@@ -358,24 +332,13 @@ tests:
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 1}]
 
-  - name: a standby of 0.2.0 is inert
+  - name: a standby is inert in this election, and able in another of its set
     interval: 1m
     input_series:
       - {series: 'quorate_is_leader{namespace="n",election="l",pod="a"}', values: '1x16'}
       - {series: 'quorate_is_leader{namespace="n",election="l",pod="b"}', values: '0x16'}
       - {series: 'quorate_inert{namespace="n",election="l",pod="b",reason="ttl"}', values: '1x16'}
-    promql_expr_test:
-      - expr: 'count(ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
-        eval_time: 15m
-        exp_samples: [{labels: '{}', value: 1}]
-
-  - name: a standby of 0.2.0 reaches no quorum
-    interval: 1m
-    input_series:
-      - {series: 'quorate_is_leader{namespace="n",election="l",pod="a"}', values: '1x16'}
-      - {series: 'quorate_is_leader{namespace="n",election="l",pod="b"}', values: '0x16'}
-      - {series: 'quorate_quorum{namespace="n",election="l",pod="b"}', values: '2x16'}
-      - {series: 'quorate_voter_up{namespace="n",election="l",pod="b",voter="r1"}', values: '1x16'}
+      - {series: 'quorate_set_able{namespace="n",election="set",pod="b"}', values: '1x16'}
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
         eval_time: 15m

@@ -56,13 +56,12 @@ fn churn_alert_lasts_whole_window_after_exporting_pod_exits() {
 }
 
 #[test]
-fn churn_count_excludes_duplicate_reports_ignored_changes_and_term_estimate() {
+fn churn_count_excludes_duplicate_reports_and_ignored_changes() {
     let input = [
         churn(POD, 3),
         churn(r#"election="l",pod="b""#, 3),
         ranked_timestamps("ignored_change", POD, 5, "_ Tx9"),
         ranked_timestamps("unplanned_change", POD, 2, "_ Tx9"),
-        vec![series("term", r#"election="l",pod="earlier-release""#, "1+1x9")],
     ];
     let checks = [
         fires(9, &[]),

@@ -7,9 +7,7 @@
 mod agent;
 mod alerts;
 mod alerts_churn;
-mod alerts_churn_fallback;
 mod alerts_end_to_end;
-mod churn_model;
 mod configuration;
 mod conventional_values;
 mod dashboard;

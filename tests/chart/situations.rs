@@ -12,6 +12,7 @@ mod stories;
 mod timeline;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::sync::Mutex;
 use std::{iter, thread};
 
@@ -20,7 +21,7 @@ use quorate_testkit::{last_release, released_program};
 
 use self::monitoring::{Monitoring, Platform, TWIN, Variation};
 use self::replay::{FiredAlert, replay};
-use self::service::{Released, RunMode, Setup};
+use self::service::{RunMode, Setup};
 use self::timeline::Timeline;
 
 /// How many cells run at a time. Most of them wait for a lease to expire.
@@ -123,16 +124,6 @@ fn is_as_documented(cell: &Cell, timeline: &Timeline, variation: Variation, fire
     fired.iter().all(is_expected) && cell.alerts.iter().all(has_fired)
 }
 
-/// Where `QuorateLeaseChurn` may fire for candidates before 0.5.0, as docs/reference/older-releases.md says.
-fn is_estimated_as_churn(situation: &str, platform: Platform) -> bool {
-    match situation {
-        "You deploy twice, and restart everything." | "Kubernetes rolls out four times." => true,
-        // Only the name of a pod tells its runs from a restart loop.
-        stories::CRON_JOB => platform == Platform::Hosts,
-        _ => false,
-    }
-}
-
 /// Each cell runs on all platforms. Its one variation and that variation's platform rotate through the table.
 #[test]
 fn alert_coverage_table_matches_real_metrics() {
@@ -152,30 +143,21 @@ fn alert_coverage_table_holds_for_all_variations_in_full_run() {
     assert_table(None, |_| Platform::ALL.into_iter().flat_map(varied).collect());
 }
 
-/// The rules estimate the churn of 0.4.0 and earlier releases.
 #[test]
 #[ignore = "takes long"]
-fn alert_coverage_table_holds_for_released_programs_in_full_run() {
-    for (version, is_before_0_5) in [(last_release(), false), ("0.4.0", true)] {
-        let Some(program) = released_program(version) else { return };
-        let released = Released { program: Box::leak(program.into_boxed_path()), is_before_0_5 };
-        assert_table(Some(released), |_| Platform::ALL.map(Monitoring::plain).to_vec());
-    }
+fn alert_coverage_table_holds_for_last_release_in_full_run() {
+    let Some(program) = released_program(last_release()) else { return };
+    assert_table(Some(Box::leak(program.into_boxed_path())), |_| {
+        Platform::ALL.map(Monitoring::plain).to_vec()
+    });
 }
 
 /// Records each cell once, and replays it in the set-ups that `monitorings` returns for its index.
-fn assert_table(released: Option<Released>, monitorings: impl Fn(usize) -> Vec<Monitoring> + Sync) {
-    let is_before_0_5 = released.is_some_and(|released| released.is_before_0_5);
-    let mut cells = cells();
-    cells.retain(|cell| !(is_before_0_5 && cell.situation == stories::SURVIVED_RESTART));
-
-    assert_no_errors(PARALLEL_CELLS, cells.into_iter().enumerate(), |(index, cell)| {
+fn assert_table(released: Option<&'static Path>, monitorings: impl Fn(usize) -> Vec<Monitoring> + Sync) {
+    assert_no_errors(PARALLEL_CELLS, cells().into_iter().enumerate(), |(index, cell)| {
         let timeline = stories::play(&cell.situation, Setup { mode: cell.mode, released });
         let error = |monitoring: Monitoring| {
             let mut fired = replay(&timeline, monitoring, monitoring.platform.rules(cell.mode)?);
-            if is_before_0_5 && is_estimated_as_churn(&cell.situation, monitoring.platform) {
-                fired.retain(|alert| alert.name() != "QuorateLeaseChurn");
-            }
             // These rules expect the replicas of the chart's Deployment. Those of the library chart would
             // not.
             if cell.situation == stories::CRON_JOB && monitoring.platform == Platform::Release {

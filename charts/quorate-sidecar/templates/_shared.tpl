@@ -1023,7 +1023,7 @@ removes an annotation that only a failed upgrade has set. */}}
     )) > 1)[5m:1m]) >= 5
 {{- end }}
 # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
-# stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
+# stay for 2m. quorate_set_able is for a whole set, in which a candidate may be inert for only some elections. The
 # second part accepts a standby in another cluster. One replica may be intended, so the last part demands that there was
 # a standby for 5m.
 - alert: QuorateNoStandby
@@ -1033,9 +1033,7 @@ removes an annotation that only a failed upgrade has set. */}}
         (quorate_set_size{{ .pods }}
           or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .namedJoined }} == 0)
           unless quorate_set_able{{ .joined }} == 0
-          unless quorate_set_size{{ .joined }} == 0
           unless ignoring (reason) quorate_inert{{ .joined }} == 1
-          unless sum without (voter) (quorate_voter_up{{ .joined }}) < quorate_quorum{{ .joined }}
       ))
       or max by ({{ .by }}) (
         quorate_set_leaderless{{ .pods }} == 0
@@ -1124,19 +1122,16 @@ removes an annotation that only a failed upgrade has set. */}}
 # Each candidate exports the times of crashes, evictions and other churn (docs/reference/churn.md): the latest with rank 1, the
 # one before with rank 2, and so on. This rule counts the times in the window, in the fullest list of any present or past
 # candidate. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
-# The last line drops the count if only older candidates run, as after a rollback.
 - record: quorate:counted_changes
   expr: |-
     sum without (rank) (max by ({{ .by }}, shard, rank) (
       max_over_time(quorate_churn_timestamp_seconds{{ .pods }}[{{ .window }}])
     ) > bool time() - {{ .seconds }})
-    unless on ({{ .by }}) (quorate_quorum{{ .joined }} unless on ({{ .by }}) quorate_churn_timestamp_seconds{{ .joined }})
 # If the history is lost and the candidates restart, no list is complete. This term still rises with each counted change.
 - record: quorate:churn_term
   expr: |-
     max by ({{ .by }}) (max_over_time(quorate_churn_term{{ .pods }}[{{ .window }}])) > 0
-{{- include "quorate-sidecar.churnEstimateRules" . }}
-# The higher of the two counts, or else the estimate.{{ if .hasNamed }} In the job `quorate`, the name of a shard becomes the label `election`.{{ end }}
+# The higher of the two counts.{{ if .hasNamed }} In the job `quorate`, the name of a shard becomes the label `election`.{{ end }}
 - record: quorate:lease_churn
   expr: |-
     changes(quorate:churn_term{{ .pods }}[{{ .window }}]) > quorate:counted_changes{{ .joined }}
@@ -1148,9 +1143,6 @@ removes an annotation that only a failed upgrade has set. */}}
     {{- if .isPlain }}
     or quorate:counted_changes{job="quorate-sets"}
     {{- end }}
-    or quorate:estimated_changes{{ .pods }}
-      unless quorate:estimated_changes{{ .joined }} < quorate:unplanned_changes{{ .joined }}
-    or quorate:unplanned_changes{{ .pods }}
 # An alert with the label `shard` replaces the alert for its whole set.
 - alert: QuorateLeaseChurn
   expr: |-
@@ -1163,7 +1155,8 @@ removes an annotation that only a failed upgrade has set. */}}
       The leader of {{`{{ with $labels.shard }}{{ . }} in {{ end }}`}}{{ .election }} changed
       {{`{{ $value | humanize }}`}} times in {{ .windowInWords }}, not counting rollouts.
     runbook: docs/reference/alerts.md#quorateleasechurn
-# No alert reads the next three series: the threshold, the changes that do not count as churn, and all changes.
+# No alert reads the next four series: the threshold, the changes that do not count as churn, all changes, and those from crashes,
+# lost leases and failed work.
 - record: quorate:lease_churn_threshold
   expr: |-
     0 * quorate:lease_churn{{ .pods }} + {{ .threshold }}
@@ -1174,32 +1167,12 @@ removes an annotation that only a failed upgrade has set. */}}
     ) > bool time() - {{ .seconds }})
 - record: quorate:leader_changes
   expr: |-
-    (quorate:lease_churn{{ .joined }} + quorate:replaced_candidates{{ .joined }} or quorate:estimated_changes{{ .joined }})
-      and quorate:lease_churn{{ .pods }}
-{{- end }}
-
-{{- define "quorate-sidecar.churnEstimateRules" }}
-# Candidates before 0.5.0 export no such list, so the higher of the next two series is the estimate for them. The first has
-# only crashes, lost leases and failed work.
+    quorate:lease_churn{{ .pods }} + quorate:replaced_candidates{{ .joined }}
 - record: quorate:unplanned_changes
   expr: |-
     count without (rank) (max by ({{ .by }}, rank) (
       max_over_time(quorate_unplanned_change_timestamp_seconds{{ .pods }}[{{ .window }}]) > 0
     ) > time() - {{ .seconds }})
-# The second includes rollouts. Each leader has a new term, but so has each pod of a CronJob. A set gets its average.
-- record: quorate:estimated_changes
-  expr: |-
-    changes(max by ({{ .by }}) (
-      quorate_term{{ .podsWith }}pod!~{{ include "quorate-sidecar.cronJobPodPattern" . | quote }}} > 0
-        unless ignoring (election, rank) quorate_churn_timestamp_seconds{{ .joinedWith }}shard="",rank="1"}
-    )[{{ .window }}:15s])
-    {{- if .hasSets }}
-    or floor(
-      sum by ({{ .by }}) (max {{ .perCandidate }} (
-        increase(quorate_transitions_total{{ .podsWith }}reason=~"elected_released|elected_expired"}[{{ .window }}])
-      )) / max by ({{ .by }}) (quorate_set_size{{ .joined }} > 0)
-    )
-    {{- end }}
 {{- end }}
 
 {{/* The `metricRelabelings` that drop the series which no alert and no panel of the dashboard's overview reads. */}}
@@ -1292,12 +1265,11 @@ max {{ .perCandidate }} (
       {{- include "quorate-sidecar.eventsInWindow" (merge (dict "counter" "quorate_epoch_resets_total" "time" "quorate_last_epoch_reset_timestamp_seconds") $resets .) | nindent 6 }}
     )
 {{- if $isGraded }}
-# This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
+# This series rises only at a reset, whereas increase() fluctuates.
 - record: quorate:last_epoch_reset
   expr: |-
     sum by ({{ .by }}, kind) (max {{ .perCandidate }} (
       max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
-      or last_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
     )) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}
 # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
 - record: quorate:epoch_reset_time
@@ -1308,9 +1280,7 @@ max {{ .perCandidate }} (
     ))
 - record: quorate:highest_term
   expr: |-
-    max by ({{ .by }}) (
-      quorate_set_highest_term{{ .pods }} or ignoring (election) quorate_term{{ .pods }}
-    ) > 0
+    max by ({{ .by }}) (quorate_set_highest_term{{ .pods }}) > 0
 - record: quorate:term_growth_time
   expr: |-
     timestamp(quorate:highest_term{{ .pods }} > max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}] offset 1ms))

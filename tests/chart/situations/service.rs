@@ -47,15 +47,8 @@ pub enum RunMode {
 #[derive(Clone, Copy)]
 pub struct Setup {
     pub mode: RunMode,
-    /// The program of an earlier release, to run in place of the present one.
-    pub released: Option<Released>,
-}
-
-#[derive(Clone, Copy)]
-pub struct Released {
-    pub program: &'static Path,
-    /// Such a candidate counts no churn, and loses its lease at a restart of its only voter.
-    pub is_before_0_5: bool,
+    /// The program of the last release, to run in place of the present one.
+    pub released: Option<&'static Path>,
 }
 
 struct Machine {
@@ -70,7 +63,7 @@ struct Machine {
 
 pub struct Service {
     pub mode: RunMode,
-    released: Option<Released>,
+    released: Option<&'static Path>,
     has_pods: bool,
     machines: [Machine; 2],
     /// The candidate of another service on the same voters.
@@ -105,10 +98,6 @@ impl Service {
 
     pub fn with_one_voter(setup: Setup, ttl: Duration) -> Self {
         Self::started(setup, ttl, 1, false)
-    }
-
-    fn is_before_0_5(&self) -> bool {
-        self.released.is_some_and(|released| released.is_before_0_5)
     }
 
     fn started(Setup { mode, released }: Setup, ttl: Duration, voters: usize, has_pods: bool) -> Self {
@@ -169,7 +158,7 @@ impl Service {
         if self.has_pods {
             launch = launch.environment("POD_REVISION", &machine.revision.to_string());
         }
-        if let Some(Released { program, .. }) = self.released {
+        if let Some(program) = self.released {
             launch = launch.with_program(program);
         }
 
@@ -262,12 +251,6 @@ impl Service {
             && scrapes.iter().all(is_settled)
     }
 
-    /// Whether a candidate has counted so many changes as churn, which takes a moment. Earlier releases count
-    /// nothing.
-    pub fn has_counted(&self, scrapes: &[&Scrape], changes: u32) -> bool {
-        self.is_before_0_5() || scrapes.iter().any(|scrape| scrape.has_churn(changes))
-    }
-
     /// Returns the targets once a condition holds for the running processes, in two scrapes in a row.
     #[track_caller]
     pub fn wait(&self, what: &str, condition: impl Fn(&Self, &[&Scrape]) -> bool) -> Vec<Target> {
@@ -286,18 +269,10 @@ impl Service {
         });
 
         let (earlier, later) = found.unwrap();
-        // An earlier installation may have the optional job for sets.
-        let job = if !self.is_before_0_5() || matches!(self.mode, RunMode::Run | RunMode::Exec) {
-            "quorate"
-        } else {
-            "quorate-sets"
-        };
-
         let own = earlier.into_iter().zip(later).enumerate().map(|(machine, (earlier, later))| {
             let scrapes = earlier.zip(later).map(|pair| Arc::new(pair.into()));
             Target {
                 service: "orders",
-                job,
                 machine,
                 revision: self.machines[machine].revision,
                 cron_run: None,
@@ -307,7 +282,7 @@ impl Service {
 
         let neighbour = self.neighbour.iter().map(|process| {
             let scrapes = Some(Arc::new([Scrape::of(process), Scrape::of(process)]));
-            Target { service: "reports", job: "quorate", machine: 0, revision: 0, cron_run: None, scrapes }
+            Target { service: "reports", machine: 0, revision: 0, cron_run: None, scrapes }
         });
 
         own.chain(neighbour).collect()

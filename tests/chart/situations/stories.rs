@@ -20,7 +20,6 @@ pub const SHORT_TTL: Duration = Duration::from_secs(4);
 const WARM_UP_MINUTES: usize = 5;
 
 pub const CRON_JOB: &str = "A cron job runs every minute.";
-pub const SURVIVED_RESTART: &str = "The only voter restarts, and the leader keeps its lease.";
 
 pub fn play(situation: &str, setup: Setup) -> Timeline {
     let story: fn(Setup) -> Timeline = match situation {
@@ -41,7 +40,7 @@ pub fn play(situation: &str, setup: Setup) -> Timeline {
         "All candidates crash at each start." => crash_loop,
         "All candidates are down." => all_down,
         "One voter restarts." => voter_restarts,
-        SURVIVED_RESTART => only_voter_restarts,
+        "The only voter restarts, and the leader keeps its lease." => only_voter_restarts,
         "One voter is down." => one_voter_down,
         "Two voters are down." => two_voters_down,
         _ => panic!("no story for the row {situation:?}"),
@@ -71,7 +70,9 @@ fn start_timeline(service: &Service, quiet_minutes: usize) -> Timeline {
 
 fn wait_for_churn_count(service: &Service, changes: u32) -> Vec<Target> {
     let what = format!("change {changes} is counted");
-    service.wait(&what, |service, all| is_healthy(service, all) && service.has_counted(all, changes))
+    service.wait(&what, |service, all| {
+        is_healthy(service, all) && all.iter().any(|scrape| scrape.has_churn(changes))
+    })
 }
 
 /// Stops a machine cleanly, and starts it again once the other one has taken over.
@@ -86,14 +87,13 @@ fn replace(service: &mut Service, machine: usize, start: fn(&mut Service, usize)
 fn cron_job(setup: Setup) -> Timeline {
     let voters = Voters::warmed_up(3, TTL);
     let folder = tempfile::tempdir().unwrap();
-    let is_before_0_5 = setup.released.is_some_and(|released| released.is_before_0_5);
     let run = |number: u32| {
         let name = format!("run-{number}");
         let done = folder.path().join(&name);
         let work = ["sh", "-c", r#"until [ -e "$0" ]; do sleep 0.05; done"#, done.to_str().unwrap()];
         let mut launch = Launch::exec(&name, voters.urls(), TTL, &["--on-exit=exit"], &work);
-        if let Some(released) = setup.released {
-            launch = launch.with_program(released.program);
+        if let Some(program) = setup.released {
+            launch = launch.with_program(program);
         }
 
         let pod = launch.start();
@@ -101,12 +101,12 @@ fn cron_job(setup: Setup) -> Timeline {
             let scrape = Scrape::of(&pod);
             scrape.sum(r#"work_state{election="orders",state="ready"}"#) == 1
                 && scrape.sum("voter_up{") == 3
-                && (number == 0 || is_before_0_5 || scrape.sum("ignored_change_") > 0)
+                && (number == 0 || scrape.sum("ignored_change_") > 0)
         });
         let scrapes = Some(Arc::new([Scrape::of(&pod), Scrape::of(&pod)]));
         fs::write(done, "").unwrap();
         assert_eq!(pod.wait_for_exit().0, Some(0));
-        Target { service: "orders", job: "quorate", machine: 0, revision: 0, cron_run: Some(number), scrapes }
+        Target { service: "orders", machine: 0, revision: 0, cron_run: Some(number), scrapes }
     };
 
     let mut timeline = Timeline::new(0, vec![run(0)]);

@@ -21,7 +21,7 @@ const LONG_AGO: f64 = -86_400.0;
 
 /// A job of Prometheus that scrapes all targets.
 pub struct ScrapeJob {
-    /// The label `job`, if it is not that of the target.
+    /// The label `job`, if it is not `quorate`.
     pub name: Option<&'static str>,
     /// The labels that the job adds, each followed by a comma.
     pub labels: String,
@@ -38,7 +38,6 @@ pub struct Scrape(BTreeMap<String, f64>);
 #[derive(Clone)]
 pub struct Target {
     pub service: &'static str,
-    pub job: &'static str,
     pub machine: usize,
     pub revision: usize,
     /// Which run of a `CronJob` the pod belongs to.
@@ -107,7 +106,7 @@ impl Timeline {
                 all.entry(series).or_default().extend(samples);
             };
             for target in targets {
-                let job_name = job.name.unwrap_or(target.job);
+                let job_name = job.name.unwrap_or("quorate");
                 let labels = format!(r#"job="{job_name}",{}{}"#, job.labels, platform.target_labels(target));
                 hold(format!("up{{{labels}}}"), f64::from(u8::from(target.scrapes.is_some())), 0);
                 let Some([earlier, later]) = target.scrapes.as_deref() else { continue };

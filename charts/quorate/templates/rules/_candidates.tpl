@@ -10,7 +10,7 @@
     )) > 1)[5m:1m]) >= 5
 {{- end }}
 # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
-# stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
+# stay for 2m. quorate_set_able is for a whole set, in which a candidate may be inert for only some elections. The
 # second part accepts a standby in another cluster. One replica may be intended, so the last part demands that there was
 # a standby for 5m.
 - alert: QuorateNoStandby
@@ -20,9 +20,7 @@
         (quorate_set_size{{ .pods }}
           or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .namedJoined }} == 0)
           unless quorate_set_able{{ .joined }} == 0
-          unless quorate_set_size{{ .joined }} == 0
           unless ignoring (reason) quorate_inert{{ .joined }} == 1
-          unless sum without (voter) (quorate_voter_up{{ .joined }}) < quorate_quorum{{ .joined }}
       ))
       or max by ({{ .by }}) (
         quorate_set_leaderless{{ .pods }} == 0

@@ -6,19 +6,16 @@
 # Each candidate exports the times of crashes, evictions and other churn (docs/reference/churn.md): the latest with rank 1, the
 # one before with rank 2, and so on. This rule counts the times in the window, in the fullest list of any present or past
 # candidate. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
-# The last line drops the count if only older candidates run, as after a rollback.
 - record: quorate:counted_changes
   expr: |-
     sum without (rank) (max by ({{ .by }}, shard, rank) (
       max_over_time(quorate_churn_timestamp_seconds{{ .pods }}[{{ .window }}])
     ) > bool time() - {{ .seconds }})
-    unless on ({{ .by }}) (quorate_quorum{{ .joined }} unless on ({{ .by }}) quorate_churn_timestamp_seconds{{ .joined }})
 # If the history is lost and the candidates restart, no list is complete. This term still rises with each counted change.
 - record: quorate:churn_term
   expr: |-
     max by ({{ .by }}) (max_over_time(quorate_churn_term{{ .pods }}[{{ .window }}])) > 0
-{{- include "quorate.churnEstimateRules" . }}
-# The higher of the two counts, or else the estimate.{{ if .hasNamed }} In the job `quorate`, the name of a shard becomes the label `election`.{{ end }}
+# The higher of the two counts.{{ if .hasNamed }} In the job `quorate`, the name of a shard becomes the label `election`.{{ end }}
 - record: quorate:lease_churn
   expr: |-
     changes(quorate:churn_term{{ .pods }}[{{ .window }}]) > quorate:counted_changes{{ .joined }}
@@ -30,9 +27,6 @@
     {{- if .isPlain }}
     or quorate:counted_changes{job="quorate-sets"}
     {{- end }}
-    or quorate:estimated_changes{{ .pods }}
-      unless quorate:estimated_changes{{ .joined }} < quorate:unplanned_changes{{ .joined }}
-    or quorate:unplanned_changes{{ .pods }}
 # An alert with the label `shard` replaces the alert for its whole set.
 - alert: QuorateLeaseChurn
   expr: |-
@@ -45,7 +39,8 @@
       The leader of {{`{{ with $labels.shard }}{{ . }} in {{ end }}`}}{{ .election }} changed
       {{`{{ $value | humanize }}`}} times in {{ .windowInWords }}, not counting rollouts.
     runbook: docs/reference/alerts.md#quorateleasechurn
-# No alert reads the next three series: the threshold, the changes that do not count as churn, and all changes.
+# No alert reads the next four series: the threshold, the changes that do not count as churn, all changes, and those from crashes,
+# lost leases and failed work.
 - record: quorate:lease_churn_threshold
   expr: |-
     0 * quorate:lease_churn{{ .pods }} + {{ .threshold }}
@@ -56,30 +51,10 @@
     ) > bool time() - {{ .seconds }})
 - record: quorate:leader_changes
   expr: |-
-    (quorate:lease_churn{{ .joined }} + quorate:replaced_candidates{{ .joined }} or quorate:estimated_changes{{ .joined }})
-      and quorate:lease_churn{{ .pods }}
-{{- end }}
-
-{{- define "quorate.churnEstimateRules" }}
-# Candidates before 0.5.0 export no such list, so the higher of the next two series is the estimate for them. The first has
-# only crashes, lost leases and failed work.
+    quorate:lease_churn{{ .pods }} + quorate:replaced_candidates{{ .joined }}
 - record: quorate:unplanned_changes
   expr: |-
     count without (rank) (max by ({{ .by }}, rank) (
       max_over_time(quorate_unplanned_change_timestamp_seconds{{ .pods }}[{{ .window }}]) > 0
     ) > time() - {{ .seconds }})
-# The second includes rollouts. Each leader has a new term, but so has each pod of a CronJob. A set gets its average.
-- record: quorate:estimated_changes
-  expr: |-
-    changes(max by ({{ .by }}) (
-      quorate_term{{ .podsWith }}pod!~{{ include "quorate.cronJobPodPattern" . | quote }}} > 0
-        unless ignoring (election, rank) quorate_churn_timestamp_seconds{{ .joinedWith }}shard="",rank="1"}
-    )[{{ .window }}:15s])
-    {{- if .hasSets }}
-    or floor(
-      sum by ({{ .by }}) (max {{ .perCandidate }} (
-        increase(quorate_transitions_total{{ .podsWith }}reason=~"elected_released|elected_expired"}[{{ .window }}])
-      )) / max by ({{ .by }}) (quorate_set_size{{ .joined }} > 0)
-    )
-    {{- end }}
 {{- end }}

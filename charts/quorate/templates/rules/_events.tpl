@@ -78,12 +78,11 @@ max {{ .perCandidate }} (
       {{- include "quorate.eventsInWindow" (merge (dict "counter" "quorate_epoch_resets_total" "time" "quorate_last_epoch_reset_timestamp_seconds") $resets .) | nindent 6 }}
     )
 {{- if $isGraded }}
-# This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
+# This series rises only at a reset, whereas increase() fluctuates.
 - record: quorate:last_epoch_reset
   expr: |-
     sum by ({{ .by }}, kind) (max {{ .perCandidate }} (
       max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
-      or last_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
     )) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}
 # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
 - record: quorate:epoch_reset_time
@@ -94,9 +93,7 @@ max {{ .perCandidate }} (
     ))
 - record: quorate:highest_term
   expr: |-
-    max by ({{ .by }}) (
-      quorate_set_highest_term{{ .pods }} or ignoring (election) quorate_term{{ .pods }}
-    ) > 0
+    max by ({{ .by }}) (quorate_set_highest_term{{ .pods }}) > 0
 - record: quorate:term_growth_time
   expr: |-
     timestamp(quorate:highest_term{{ .pods }} > max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}] offset 1ms))
