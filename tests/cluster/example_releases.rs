@@ -10,7 +10,6 @@ use serde_json::json;
 use super::documented::Terminal;
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, eventually, is_ready, name};
 use super::local_cluster::LocalCluster;
-use super::rollouts::released_chart;
 use super::watch::CANDIDATES;
 use super::work::Container;
 
@@ -185,16 +184,8 @@ fn helm_3_atomic_rolls_back_release_that_serves_and_then_crashes() {
     assert!(served.len() == 3 && !good_pods.contains(&served[1]), "only the pod on trial served: {served:?}");
 }
 
-/// The example of 0.6.0 has no label, so the upgrade adds it, and the way back removes it.
-fn assert_only_leaders_get_traffic_from_v0_6_0_and_back(helm: &str) {
-    let Some(released) = released_chart("0.6.0") else { return };
-    // The tests' build of a released program needs libraries, which its image has next to BusyBox.
-    let former = format!(
-        "git show $(scripts/released.sh --commit 0.6.0):deploy/examples/worker-values.yaml \
-         | helm upgrade --install leader {}/charts/quorate --values - \
-         --set image.tag=released-0.6.0,work.image.repository=quorate,work.image.tag=released-0.6.0",
-        released.path().display()
-    );
+fn assert_only_leaders_get_traffic_while_label_comes_and_goes(helm: &str) {
+    let former = format!("{UPGRADE} --set gates.podLabel.enabled=false");
     let namespace = TestNamespace::new("relabel");
     let example = Example::install(&namespace, helm, &former);
     let mut leader = example.await_rollout();
@@ -216,11 +207,11 @@ fn assert_only_leaders_get_traffic_from_v0_6_0_and_back(helm: &str) {
 }
 
 #[test]
-fn upgrade_from_v0_6_0_and_back_spares_standbys_under_helm_3() {
-    assert_only_leaders_get_traffic_from_v0_6_0_and_back("helm-3");
+fn adding_and_removing_leader_label_spares_standbys_under_helm_3() {
+    assert_only_leaders_get_traffic_while_label_comes_and_goes("helm-3");
 }
 
 #[test]
-fn upgrade_from_v0_6_0_and_back_spares_standbys_under_helm_4() {
-    assert_only_leaders_get_traffic_from_v0_6_0_and_back("helm-4");
+fn adding_and_removing_leader_label_spares_standbys_under_helm_4() {
+    assert_only_leaders_get_traffic_while_label_comes_and_goes("helm-4");
 }

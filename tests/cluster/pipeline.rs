@@ -79,7 +79,7 @@ impl Pipeline<'_> {
 #[test]
 fn pipeline_check_rejects_bad_releases_and_recovery_restores_revision() {
     let version = quorate_testkit::last_release();
-    let Some(released) = released_chart(version) else { return };
+    let Some(released) = released_chart() else { return };
     let namespace = TestNamespace::new("pipeline");
     let pipeline = Pipeline {
         namespace: &namespace,

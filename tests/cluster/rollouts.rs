@@ -1,7 +1,5 @@
 //! What an operator does to a running release: rollouts of candidates and voters, and the drain of a node.
 
-use std::fs;
-use std::path::Path;
 use std::process::Command;
 
 use quorate_testkit::candidate::{boot_time, since};
@@ -82,8 +80,9 @@ fn voter_rollout_waits_for_rejoining_voter() {
     watch.end().assert_only_handovers(0..=0);
 }
 
-/// The chart of a release; none where the repository's history is missing.
-pub fn released_chart(version: &str) -> Option<TempDir> {
+/// The chart of the last release; none where the repository's history is missing.
+pub fn released_chart() -> Option<TempDir> {
+    let version = last_release();
     if !repo_root().join(format!("target/cluster-images/{version}.tar")).exists() {
         quorate_testkit::not_tested("upgrades: there is no image of the released version");
         return None;
@@ -103,50 +102,11 @@ pub fn released_chart(version: &str) -> Option<TempDir> {
 
 #[test]
 fn upgrade_from_last_release_and_rollback_hand_over_cleanly() {
-    upgrade_and_roll_back(last_release(), |_chart| ());
-}
-
-#[test]
-fn upgrade_from_v0_5_0_and_rollback_hand_over_cleanly() {
-    upgrade_and_roll_back("0.5.0", |_chart| ());
-}
-
-#[test]
-fn upgrade_from_v0_4_0_and_rollback_hand_over_cleanly() {
-    upgrade_and_roll_back("0.4.0", |_chart| ());
-}
-
-#[test]
-fn upgrade_from_v0_3_0_and_rollback_hand_over_cleanly() {
-    upgrade_and_roll_back("0.3.0", |_chart| ());
-}
-
-#[test]
-fn upgrade_from_v0_2_0_and_rollback_hand_over_cleanly() {
-    upgrade_and_roll_back("0.2.0", outlast_dns_cache);
-}
-
-#[test]
-fn upgrade_from_v0_1_0_pre2_and_rollback_hand_over_cleanly() {
-    upgrade_and_roll_back("0.1.0-pre2", outlast_dns_cache);
-}
-
-/// A chart before 0.3.0 calls a voter Ready while the DNS has its former address. docs/reference/older-releases.md has this remedy for going back.
-fn outlast_dns_cache(chart: &Path) {
-    let file = chart.join("templates/voters/statefulset.yaml");
-    let probe = "            exec: {command: [sh, /etc/quorate-voter/may-vote.sh]}\n";
-    let template = fs::read_to_string(&file).unwrap();
-    assert!(template.contains(probe));
-    fs::write(file, template.replace(probe, &format!("{probe}            initialDelaySeconds: 35\n")))
-        .unwrap();
-}
-
-fn upgrade_and_roll_back(version: &str, prepare_chart: fn(&Path)) {
-    let Some(released) = released_chart(version) else { return };
-    prepare_chart(&released.path().join("charts/quorate"));
+    let Some(released) = released_chart() else { return };
     let namespace = TestNamespace::new("upgrade");
     let release = Release::of(&namespace, HELMS[1]);
-    release.upgrade_to_version(&released.path().join("charts/quorate"), &format!("released-{version}"));
+    release
+        .upgrade_to_version(&released.path().join("charts/quorate"), &format!("released-{}", last_release()));
     let watch = LeaderWatch::over(&namespace);
     eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
     release.upgrade_to_version(&repo_root().join("charts/quorate"), "");

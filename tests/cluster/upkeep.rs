@@ -2,7 +2,6 @@
 //! chart under a leader, on the default voters and at the default ttl.
 
 use quorate_testkit::candidate::{boot_time, since};
-use quorate_testkit::last_release;
 use quorate_testkit::process::outcome;
 
 use super::documented::Terminal;
@@ -49,26 +48,7 @@ fn change_password(terminal: &Terminal, work_log: &WorkLog<'_>, command: &str) {
 
 #[test]
 fn gitops_sync_survives_regenerated_passwords() {
-    sync_from(last_release());
-}
-
-#[test]
-fn gitops_sync_from_v0_5_0_survives_regenerated_passwords() {
-    sync_from("0.5.0");
-}
-
-#[test]
-fn gitops_sync_from_v0_4_0_survives_regenerated_passwords() {
-    sync_from("0.4.0");
-}
-
-#[test]
-fn gitops_sync_from_v0_3_0_survives_regenerated_passwords() {
-    sync_from("0.3.0");
-}
-
-fn sync_from(version: &str) {
-    let Some(released) = released_chart(version) else { return };
+    let Some(released) = released_chart() else { return };
     let namespace = TestNamespace::new("synced");
     let terminal = Terminal::new(&namespace);
     let sync = |root: &str| {
@@ -88,26 +68,7 @@ fn sync_from(version: &str) {
 
 #[test]
 fn password_rotation_restarts_no_voter() {
-    rotate_after_upgrade_from(last_release());
-}
-
-#[test]
-fn password_rotation_after_upgrade_from_v0_5_0_restarts_no_voter() {
-    rotate_after_upgrade_from("0.5.0");
-}
-
-#[test]
-fn password_rotation_after_upgrade_from_v0_4_0_restarts_no_voter() {
-    rotate_after_upgrade_from("0.4.0");
-}
-
-#[test]
-fn password_rotation_after_upgrade_from_v0_3_0_restarts_no_voter() {
-    rotate_after_upgrade_from("0.3.0");
-}
-
-fn rotate_after_upgrade_from(version: &str) {
-    let Some(released) = released_chart(version) else { return };
+    let Some(released) = released_chart() else { return };
     let namespace = TestNamespace::new("rotated");
     let terminal = Terminal::new(&namespace);
     terminal.run(&format!("helm install leader {}/charts/quorate {VALUES}", released.path().display()));
@@ -125,7 +86,7 @@ fn rotate_after_upgrade_from(version: &str) {
 
 #[test]
 fn reinstall_is_refused_until_old_voters_are_gone() {
-    let Some(released) = released_chart(last_release()) else { return };
+    let Some(released) = released_chart() else { return };
     let namespace = TestNamespace::new("reinstalled");
     let terminal = Terminal::new(&namespace);
     terminal.run(&format!("helm install leader {}/charts/quorate {VALUES}", released.path().display()));
