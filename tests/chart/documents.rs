@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use quorate_testkit::process::stdout_of;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::harness::{HELMS, chart, copy_dir, library_chart, repo_root, tool};
 
@@ -63,14 +63,15 @@ fn static_manifests_are_up_to_date() {
 }
 
 /// A key that has no place in the schema would be refused, one that is in the schema alone would be
-/// undocumented.
+/// undocumented. A removed value is in the schema alone, which accepts only its empty default.
 #[test]
 fn schema_and_values_have_same_keys() {
     fn compare(path: &str, values: &Value, schema: &Value) {
         let Some(values) = values.as_object() else { return };
         let Some(properties) = schema["properties"].as_object() else { return };
         let mut own: Vec<_> = values.keys().collect();
-        let mut known: Vec<_> = properties.keys().collect();
+        let mut known: Vec<_> =
+            properties.keys().filter(|key| properties[*key]["enum"] != json!([""])).collect();
         own.sort();
         known.sort();
         assert_eq!(own, known, "{path}");

@@ -10,8 +10,9 @@ use serde_json::{Value, json};
 
 use super::examples::ChildGuard;
 use super::harness::{
-    HELMS, assert_restricted, chart, copy_dir, object, objects, pods, repo_root, template, tool, validate,
+    HELMS, assert_restricted, chart, object, objects, pods, repo_root, template, tool, validate,
 };
+use super::reused_values::{FIRST_CHART, chart_with_values_of};
 use super::work_release::variable;
 
 fn arguments(cluster: &str, set: &str) -> Vec<String> {
@@ -191,10 +192,7 @@ fn voter_change_does_not_restart_voter() {
 
 #[test]
 fn reused_old_values_render_same_voter_service() {
-    let folder = tempfile::tempdir().unwrap();
-    copy_dir(&chart(), folder.path());
-    let reused = folder.path().join("quorate");
-    fs::copy(repo_root().join("tests/chart/released-values.yaml"), reused.join("values.yaml")).unwrap();
+    let (reused, _folder) = chart_with_values_of(FIRST_CHART);
     let all =
         objects(&template("helm-3", &reused, &arguments("east", "bundledVoters.enabled=true")).unwrap());
     assert_eq!(object(&all, "Service", "-voter"), object(&render_east(""), "Service", "-voter"));

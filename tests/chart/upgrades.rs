@@ -1,15 +1,12 @@
 //! The chart as a dependency, and which upgrades it refuses. The guard gets what the chart rendered before,
 //! because only a cluster could look it up.
 
-use std::ffi::OsStr;
 use std::fs;
 use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::harness::{
-    HELMS, chart, copy_dir, object, objects, render_with_bundled_voters, repo_root, template, values_files,
-};
+use super::harness::{HELMS, chart, copy_dir, object, objects, render_with_bundled_voters, template};
 
 /// Writes a chart that depends on Quorate's chart, and has one extra template.
 pub fn write_parent_chart(folder: &Path, extra_template: &str) {
@@ -161,30 +158,6 @@ fn invalid_installed_url_can_be_corrected() {
         let refusal =
             upgrade_error_with_annotations(&json!({"quorate.dev/voters": voters}), &EXTERNAL_VOTERS).unwrap();
         assert!(refusal.contains("could both elect a leader"), "{refusal}");
-    }
-}
-
-/// `helm upgrade --reuse-values` brings the values of the installed chart, and none that are new.
-#[test]
-fn chart_renders_with_reused_old_values() {
-    let folder = tempfile::tempdir().unwrap();
-    copy_dir(&chart(), folder.path());
-    let own = folder.path().join("quorate");
-    fs::copy(repo_root().join("tests/chart/released-values.yaml"), own.join("values.yaml")).unwrap();
-    for helm in HELMS {
-        for values in values_files() {
-            // It is about the new ones.
-            if values.ends_with("familiar-names-values.yaml") {
-                continue;
-            }
-            let arguments = [OsStr::new("--values"), values.as_os_str()];
-            let [before, now] = [&own, &chart()].map(|chart| {
-                let mut all = objects(&template(helm, chart, &arguments).unwrap());
-                all.retain(|one| one["kind"] != "Secret");
-                all
-            });
-            assert_eq!(before, now, "{helm} {}", values.display());
-        }
     }
 }
 

@@ -12,6 +12,7 @@ mod inject;
 mod inject_advice;
 mod inject_once;
 mod inject_replicas;
+mod inject_stored;
 mod registries;
 mod reset;
 mod reuse;

@@ -21,7 +21,7 @@ const WRAPPER: &str = "/opt/quorate/quorate exec --on-failure=exit --state-dir=/
 /// The `--health-*` options that these fields of a container give with `--promote`, and the report.
 fn health(fields: &Value) -> (String, String) {
     let (object, report) = injected(&deployment(fields), &with_roles());
-    let options = strings(&work(&object)["command"]).filter(|word| word.starts_with("--health-"));
+    let options = strings(items(&work(&object)["command"])).filter(|word| word.starts_with("--health-"));
     (options.collect::<Vec<_>>().join(" "), report)
 }
 
@@ -68,7 +68,7 @@ fn candidate_probes_replace_all_work_probes() {
             assert_eq!(now.values().filter(|field| field.is_object()).count(), 1);
         }
 
-        let mut flags = strings(&work(&object)["command"]).filter_map(|word| word.split('=').next());
+        let mut flags = strings(items(&work(&object)["command"])).filter_map(|word| word.split('=').next());
         assert_eq!(flags.find(|flag| flag.starts_with("--health-")), check, "{probe}");
         let is_reported = report.contains("because the livenessProbe names a port that the container lacks");
         assert_eq!(is_reported, check.is_none(), "{report}");
