@@ -91,7 +91,8 @@ spec:
             httpGet: {path: /livez, port: http}
             timeoutSeconds: 5
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            # The Pod does nothing but the work, so it shows when the voters are gone.
+            httpGet: {path: "/readyz?quorum=required", port: http}
             timeoutSeconds: 5
             periodSeconds: 5
             failureThreshold: 1

@@ -9,7 +9,7 @@ use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::{Value, json};
 
 use super::examples::ChildGuard;
-use super::harness::{HELMS, chart, object, objects, validate};
+use super::harness::{HELMS, chart, object, objects, render_with_bundled_voters, validate};
 use super::work_release::{WorkRelease, option, options, variable};
 
 const STATE: &str = "--state-dir=/run/quorate-state";
@@ -172,6 +172,27 @@ fn unsupported_work_values_are_rejected() {
             assert!(refusal.contains(words), "{helm} {work}: {refusal}");
         }
     }
+}
+
+#[test]
+fn only_pod_that_runs_nothing_but_work_requires_quorum() {
+    let path = |deployment: &Value| {
+        deployment["template"]["spec"]["containers"][0]["readinessProbe"]["httpGet"]["path"].clone()
+    };
+    let other = json!({"name": "other", "image": "other"});
+    let native_sidecar = json!({"name": "other", "image": "other", "restartPolicy": "Always"});
+    for (values, expected) in [
+        (json!({}), "/readyz?quorum=required"),
+        (json!({"initContainers": [other]}), "/readyz?quorum=required"),
+        (json!({"initContainers": [native_sidecar]}), "/readyz"),
+        (json!({"extraContainers": [other]}), "/readyz"),
+        (json!({"readiness": "leader"}), "/readyz"),
+        (json!({"work": {"options": ["--promote", "up", "--demote", "down"]}}), "/readyz"),
+    ] {
+        assert_eq!(path(&WorkRelease::new(&values).deployment()), expected, "{values}");
+    }
+    let without_work = render_with_bundled_voters("helm-4", &[]);
+    assert_eq!(path(&object(&without_work, "Deployment", "")["spec"]), "/readyz");
 }
 
 #[test]

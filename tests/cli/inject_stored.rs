@@ -47,7 +47,8 @@ fn new_injection_replaces_that_of_each_version() {
 #[test]
 fn reuse_values_keeps_settings_of_last_release() {
     let output = succeeded(inject(&fixture("0.7.0"), &["--reuse-values"]));
-    assert_eq!(objects(&output.stdout), objects(&fixture("0.7.0")));
+    let without_new_parameter = String::from_utf8_lossy(&output.stdout).replace("?quorum=required", "");
+    assert_eq!(objects(without_new_parameter.as_bytes()), objects(&fixture("0.7.0")));
     assert!(stderr_text(&output).contains("it keeps the image quorate:0.7.0: to upgrade, give --image"));
 }
 

@@ -110,7 +110,7 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
     - {name: {{ include "quorate-sidecar.name" . }}, containerPort: {{ .Values.service.port }}}
   {{- /* The startup probe holds the worker back until the sidecar responds. */}}
   {{- $startup := mergeOverwrite (dict "enabled" true "periodSeconds" 1 "failureThreshold" 60) (default dict .Values.startupProbe) }}
-  {{- include "quorate-sidecar.candidateProbes" (list . .Values.service.port (ne $startup.enabled false | ternary (omit $startup "enabled") dict)) | trim | nindent 2 }}
+  {{- include "quorate-sidecar.candidateProbes" (list . .Values.service.port (ne $startup.enabled false | ternary (omit $startup "enabled") dict) false) | trim | nindent 2 }}
   resources: {{- toYaml .Values.resources | nindent 4 }}
   securityContext: {{- include "quorate-sidecar.securityContext" . | nindent 4 }}
   volumeMounts:

@@ -38,6 +38,13 @@ does not wait for its turn. */}}
   {{- end -}}
 {{- end -}}
 
+{{/* Not empty if a Pod does nothing but the work, and standbys are Ready. Such a Pod becomes unready without a quorum, so that
+Kubernetes shows the outage. `readiness_path` in crates/program/inject/src/candidate/parts.rs has the same rule. */}}
+{{- define "quorate.runsOnlyWork" -}}
+  {{- $mayServe := or (include "quorate.hasWorkOption" (list . "--promote")) (include "quorate.otherContainers" . | fromYamlArray) -}}
+  {{- if and (eq .Values.mode "exec") (ne .Values.readiness "leader") (not $mayServe) }}true{{ end -}}
+{{- end -}}
+
 {{/* `work.trials`, if that is a number. */}}
 {{- define "quorate.trialCount" -}}
   {{- regexFind "^[0-9]+$" (toString .Values.work.trials) -}}

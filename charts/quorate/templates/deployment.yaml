@@ -142,7 +142,7 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
           {{- $startupTimings := .Values.startupProbe | default (dict "periodSeconds" 1 "failureThreshold" 60) }}
-          {{- include "quorate.candidateProbes" (list . "http" $startupTimings) | trim | nindent 10 }}
+          {{- include "quorate.candidateProbes" (list . "http" $startupTimings (include "quorate.runsOnlyWork" .)) | trim | nindent 10 }}
           {{- with .Values.lifecycle }}
           lifecycle: {{- toYaml . | nindent 12 }}
           {{- end }}

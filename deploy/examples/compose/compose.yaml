@@ -13,8 +13,9 @@ services:
       # QUORATE_HEALTH_HTTP: http://localhost:8080/healthz
       # QUORATE_HEALTH_START_PERIOD: 2m
     # Ask Quorate, and not the worker, which does not run in a standby. The image needs wget for this.
+    # After a minute without a majority of the voters, the containers are unhealthy.
     healthcheck:
-      test: [CMD, wget, -q, -O, "-", "http://127.0.0.1:9797/readyz"]
+      test: [CMD, wget, -q, -O, "-", "http://127.0.0.1:9797/readyz?quorum=required"]
       interval: 5s
       start_period: 30s
     # The worker gets 30 s to stop. By default Docker kills after 10 s, before the lease is released.

@@ -99,11 +99,13 @@ none.
 {{- end -}}
 
 {{/* The probes of a candidate's container, with the timings that `quorate inject` gives them. /livez never fails because a voter is
-down: restarting a candidate would not help. Takes the root, the port, and the timings of the startup probe, if there is to be one. */}}
+down: restarting a candidate would not help. Takes the root, the port, the timings of the startup probe, if there is to be one, and
+whether the Pod becomes unready without a quorum. */}}
 {{- define "quorate.candidateProbes" -}}
 {{- $values := (index . 0).Values -}}
 {{- $port := index . 1 -}}
 {{- $startupTimings := index . 2 -}}
+{{- $readinessPath := index . 3 | empty | ternary "/readyz" (quote "/readyz?quorum=required") -}}
 {{- $period := eq (toString $values.readiness) "leader" | ternary 1 5 -}}
 {{- $probes := dict
       "startupProbe" $startupTimings
@@ -112,7 +114,7 @@ down: restarting a candidate would not help. Takes the root, the port, and the t
 {{- range $key := list "startupProbe" "livenessProbe" "readinessProbe" }}
 {{- with get $probes $key }}
 {{ $key }}:
-  httpGet: {path: {{ eq $key "readinessProbe" | ternary "/readyz" "/livez" }}, port: {{ $port }}}
+  httpGet: {path: {{ eq $key "readinessProbe" | ternary $readinessPath "/livez" }}, port: {{ $port }}}
   {{- mergeOverwrite (dict "timeoutSeconds" 5) . | toYaml | nindent 2 }}
 {{- end }}
 {{- end }}

@@ -26,8 +26,7 @@ pub(crate) fn probe_options(
         return Options::new();
     }
 
-    let sidecars = pod.init_containers().filter(|container| container.is_sidecar());
-    let others = sidecars.chain(pod.containers()).filter(|other| other.name() != work.name());
+    let others = pod.running_containers().filter(|other| other.name() != work.name());
     let mut options = Options::new();
     for container in others {
         let name = container.name();

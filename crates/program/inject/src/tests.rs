@@ -10,6 +10,7 @@ mod images;
 mod left_alone;
 mod pods;
 mod policies;
+mod readiness;
 mod standbys;
 mod traffic;
 mod workloads;

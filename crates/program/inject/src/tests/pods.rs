@@ -19,7 +19,7 @@ fn owner(object: &Value) -> Value {
 }
 
 /// A pod and its owners, as Kubernetes makes them. `tests/kubernetes/injector.rs` has the real controllers.
-fn pod_of(workload: &Value) -> (Value, Vec<Value>) {
+pub(super) fn pod_of(workload: &Value) -> (Value, Vec<Value>) {
     let between = |api_version, kind, spec: &Value| {
         let metadata = json!({"name": "a-5f7c", "ownerReferences": owner(workload)});
         json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec})
@@ -35,7 +35,7 @@ fn pod_of(workload: &Value) -> (Value, Vec<Value>) {
     (pod, vec![controller, workload.clone()])
 }
 
-fn admit(pod: &Value, all_owners: &[Value], settings: &Settings) -> Result<InjectedPod, String> {
+pub(super) fn admit(pod: &Value, all_owners: &[Value], settings: &Settings) -> Result<InjectedPod, String> {
     admit_among(&Neighbours::default(), None, pod, all_owners, settings)
 }
 

@@ -65,6 +65,11 @@ impl<'a> PodSpec<'a> {
     pub(crate) fn all_containers(self) -> impl Iterator<Item = Container<'a>> {
         self.init_containers().chain(self.containers())
     }
+
+    /// The containers that run at the same time: native sidecars, and ordinary containers.
+    pub(crate) fn running_containers(self) -> impl Iterator<Item = Container<'a>> {
+        self.init_containers().filter(|container| container.is_sidecar()).chain(self.containers())
+    }
 }
 
 impl VolumeMount<'_> {
