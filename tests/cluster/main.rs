@@ -26,6 +26,7 @@ mod own_service;
 mod pipeline;
 mod prometheus;
 mod publishers;
+mod quorum_loss;
 mod readme;
 mod release;
 mod rollouts;

@@ -2,6 +2,7 @@
 //! chart under a leader, on the default voters and at the default ttl.
 
 use quorate_testkit::candidate::{boot_time, since};
+use quorate_testkit::last_release;
 use quorate_testkit::process::outcome;
 
 use super::documented::Terminal;
@@ -82,6 +83,32 @@ fn password_rotation_restarts_no_voter() {
     let memory = namespace.kubectl_stdout(&["exec", "leader-quorate-voter-0", "--", "sh", "-c", info]);
     assert!(memory.contains("maxmemory_human:128.00M"), "{memory}");
     change_password(&terminal, &work_log, &format!("{upgrade}=2"));
+}
+
+#[test]
+fn manifests_of_last_release_run_with_present_image() {
+    let Some(released) = released_chart() else { return };
+    let namespace = TestNamespace::new("old-manifests");
+    let terminal = Terminal::new(&namespace);
+    let present = env!("CARGO_PKG_VERSION");
+    terminal.run(&format!(
+        "helm install leader {}/charts/quorate {VALUES} --set replicas=2,image.tag={present} --wait --timeout=5m",
+        released.path().display()
+    ));
+    terminal.run("kubectl exec deploy/leader-quorate -- /quorate wait --timeout=3m");
+
+    let work_log = WorkLog::start(&namespace);
+    terminal.run(&format!(
+        "$(scripts/released.sh {}) inject --release leader --image quorate:{present} tests/cluster/billing.yaml \
+         | kubectl apply -f -",
+        last_release()
+    ));
+    let await_rollout = "kubectl rollout status deployment/billing --timeout=5m";
+    terminal.run(await_rollout);
+    let (term, _) = work_log.await_term_after(0);
+    terminal.run(&format!("kubectl rollout restart deployment/billing && {await_rollout}"));
+    work_log.await_term_after(term);
+    work_log.assert_one_at_a_time();
 }
 
 #[test]

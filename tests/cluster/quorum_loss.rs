@@ -1,0 +1,47 @@
+//! What `kubectl get pods` shows of a singleton whose voters are gone.
+
+use quorate_testkit::candidate::{boot_time, since};
+
+use super::documented::Terminal;
+use super::injected::EXTERNAL_VOTER_FLAGS;
+use super::kubernetes::{TEST_TIMEOUT, eventually, is_ready};
+use super::work::with_voters;
+use super::work_log::WorkLog;
+
+const BILLING: &str = "app=billing";
+
+#[test]
+fn pods_are_unready_without_voters_and_lead_again_after_their_return() {
+    let namespace = with_voters("no-quorum");
+    let terminal = Terminal::new(&namespace);
+    let work_log = WorkLog::start(&namespace);
+    terminal.run(&format!(
+        "quorate inject {EXTERNAL_VOTER_FLAGS} tests/cluster/billing.yaml | kubectl apply -f -"
+    ));
+    let await_ready = |what: &str, count: usize| {
+        eventually(what, TEST_TIMEOUT, || {
+            let pods = namespace.pods(BILLING);
+            pods.len() == 3 && pods.iter().filter(|pod| is_ready(pod)).count() == count
+        });
+    };
+    let containers = || {
+        terminal.run(&format!("kubectl get pods --selector {BILLING} --output 'jsonpath={{..containerID}}'"))
+    };
+    await_ready("all pods are Ready", 3);
+    let first_containers = containers();
+
+    // These voters are killed after a second. Bundled voters would wait for each other, and keep the leader.
+    let begun = boot_time();
+    terminal.run("kubectl scale statefulset/voter --replicas 0");
+    await_ready("no pod is Ready", 0);
+    println!("measured: the pods are unready {:.0?} after the end of the voters", since(begun));
+    let (last_term, _) = work_log.await_term_after(0);
+
+    let begun = boot_time();
+    terminal.run("kubectl scale statefulset/voter --replicas 3");
+    work_log.await_term_after(last_term);
+    println!("measured: the work runs {:.0?} after the start of the voters", since(begun));
+    await_ready("all pods are Ready again", 3);
+    work_log.assert_one_at_a_time();
+    assert_eq!(containers(), first_containers, "no container was restarted");
+}
