@@ -1,9 +1,7 @@
 #!/usr/bin/env bash
-# Builds the images of the test cluster, target/cluster-images: ours (after `make static`), a released one to upgrade from,
+# Builds the images of the test cluster, target/cluster-images: ours (after `make static`), the last release to upgrade from,
 # one with the programs that the chart's voters and the tests' workers need, one in the place of the chart's default for voters,
 # BusyBox for the README, and what holds a pod's namespaces. After `scripts/tools.sh monitoring`, also one with those programs.
-#
-# usage: scripts/cluster/images.sh [RELEASED_VERSION]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -46,14 +44,12 @@ fi
 
 scripts/image.sh "$folder/quorate.tar"
 
-if [ $# -gt 0 ]; then
-    version=$1
-    # Without the repository's history there is none, and the test of an upgrade is left out.
-    if program=$(scripts/released.sh "$version"); then
-        # Unlike a real release, this program needs libraries. So its image also stands in for the README's worker.
-        image "$version" "docker.io/library/quorate:released-$version" --entry /quorate --user 65532:65532 \
-            --program "$program" "$program=/quorate" "${applets[@]}"
-    else
-        [ $? -eq 3 ]
-    fi
+version=$(scripts/released.sh --version)
+# Without the repository's history there is none, and the test of an upgrade is left out.
+if program=$(scripts/released.sh); then
+    # Unlike a real release, this program needs libraries. So its image also stands in for the README's worker.
+    image "$version" "docker.io/library/quorate:released-$version" --entry /quorate --user 65532:65532 \
+        --program "$program" "$program=/quorate" "${applets[@]}"
+else
+    [ $? -eq 3 ]
 fi

@@ -17,7 +17,7 @@ use std::sync::Mutex;
 use std::{iter, thread};
 
 use quorate_testkit::manual::page;
-use quorate_testkit::{last_release, released_program};
+use quorate_testkit::released_program;
 
 use self::monitoring::{Monitoring, Platform, TWIN, Variation};
 use self::replay::{FiredAlert, replay};
@@ -146,7 +146,7 @@ fn alert_coverage_table_holds_for_all_variations_in_full_run() {
 #[test]
 #[ignore = "takes long"]
 fn alert_coverage_table_holds_for_last_release_in_full_run() {
-    let Some(program) = released_program(last_release()) else { return };
+    let Some(program) = released_program() else { return };
     assert_table(Some(Box::leak(program.into_boxed_path())), |_| {
         Platform::ALL.map(Monitoring::plain).to_vec()
     });

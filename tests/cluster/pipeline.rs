@@ -91,10 +91,7 @@ fn pipeline_check_rejects_bad_releases_and_recovery_restores_revision() {
         "{helm} {}/charts/quorate --set-string image.tag=released-{version}",
         released.path().display()
     ));
-    pipeline.release(
-        &format!("$(scripts/released.sh {version}) inject --image quorate:released-{version}"),
-        "first",
-    );
+    pipeline.release(&format!("$(scripts/released.sh) inject --image quorate:released-{version}"), "first");
     pipeline.assert_passes("first");
     terminal.run(&format!("{helm} charts/quorate"));
     pipeline.release("quorate inject", "good");

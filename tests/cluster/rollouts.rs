@@ -88,12 +88,11 @@ pub fn released_chart() -> Option<TempDir> {
         return None;
     }
     let folder = tempfile::tempdir().unwrap();
-    let archive = format!(
-        "git archive $(scripts/released.sh --commit {version}) charts/quorate | tar --extract --directory \"$0\""
-    );
+    let archive =
+        "git archive $(scripts/released.sh --commit) charts/quorate | tar --extract --directory \"$0\"";
     stdout_of(
         Command::new("bash")
-            .args(["-o", "pipefail", "-c", &archive])
+            .args(["-o", "pipefail", "-c", archive])
             .arg(folder.path())
             .current_dir(repo_root()),
     );

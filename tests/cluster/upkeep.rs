@@ -2,7 +2,6 @@
 //! chart under a leader, on the default voters and at the default ttl.
 
 use quorate_testkit::candidate::{boot_time, since};
-use quorate_testkit::last_release;
 use quorate_testkit::process::outcome;
 
 use super::documented::Terminal;
@@ -99,9 +98,8 @@ fn manifests_of_last_release_run_with_present_image() {
 
     let work_log = WorkLog::start(&namespace);
     terminal.run(&format!(
-        "$(scripts/released.sh {}) inject --release leader --image quorate:{present} tests/cluster/billing.yaml \
-         | kubectl apply -f -",
-        last_release()
+        "$(scripts/released.sh) inject --release leader --image quorate:{present} tests/cluster/billing.yaml \
+         | kubectl apply -f -"
     ));
     let await_rollout = "kubectl rollout status deployment/billing --timeout=5m";
     terminal.run(await_rollout);
