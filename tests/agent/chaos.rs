@@ -88,7 +88,7 @@ impl Run {
         let took = liveness::leader(&self.fixture, &self.stalls).took;
         self.fixture.wait_for_stable_members();
         for agent in self.fixture.agents() {
-            eventually("every candidate is ready", || agent.code("/readyz") == 200);
+            eventually("every candidate is ready", || agent.code("/readyz?role=any") == 200);
         }
         took
     }

@@ -256,7 +256,7 @@ async fn lead_set(mut elections: Elections, led: Leaderships, end: CancellationT
 impl Candidate {
     fn leads(&self, name: &str) -> bool {
         match self {
-            Self::Process(agent) => agent.code(&format!("/leaderz?election={name}")) == 200,
+            Self::Process(agent) => agent.code(&format!("/leaderz?election={name}&forMs=0")) == 200,
             Self::Library(program) => program.led.lock().unwrap().get(name).is_some_and(Leadership::holds),
         }
     }

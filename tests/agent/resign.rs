@@ -87,7 +87,7 @@ fn resign_hands_over_and_suspends_campaign_for_given_time() {
 
     let status = first.status();
     assert_eq!((&status["role"], &status["phase"]), (&"standby".into(), &"resigned".into()));
-    assert_eq!(first.code("/readyz"), 200, "it is able to take part, and will");
+    assert_eq!(first.code("/readyz?role=any"), 200, "it is able to take part, and will");
 
     // Nobody else is left, and yet it keeps its word.
     for other in others {
@@ -454,7 +454,8 @@ fn zero_duration_resign_does_not_cancel_failure_backoff() {
 fn zero_duration_resign_resumes_all_elections_only_without_election_name() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("one", voters.urls(), TTL).election("shard-{0..1}").start();
-    let leads_all = || (0..2).all(|shard| agent.code(&format!("/leaderz?election=shard-{shard}")) == 200);
+    let leads_all =
+        || (0..2).all(|shard| agent.code(&format!("/leaderz?election=shard-{shard}&forMs=0")) == 200);
     eventually("it leads", leads_all);
     let address = format!("--address={}", agent.address);
     let (_, _, err) = resign(&[&address, "--for=10m"]);

@@ -72,7 +72,7 @@ fn leader_reports_on_all_endpoints_and_releases_on_sigterm() {
     let agent = with_long_timeouts("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
 
-    let (_, response) = agent.send_request("/leaderz");
+    let (_, response) = agent.send_request("/leaderz?forMs=0");
     let status = agent.status();
     let term = status["term"].as_u64().unwrap();
     assert!(response.contains(&format!("quorate-term: {term}\r\n")), "{response}");
@@ -90,7 +90,7 @@ fn leader_reports_on_all_endpoints_and_releases_on_sigterm() {
     );
     assert_eq!(voter["version"], Version::Redis70.number());
 
-    assert_eq!(agent.code("/readyz"), 200);
+    assert_eq!(agent.code("/readyz?role=any"), 200);
     assert_eq!(agent.code("/livez"), 200);
     assert_eq!(agent.code(&format!("/verify?term={term}&forMs=100")), 200);
     assert_eq!(agent.code(&format!("/verify?term={}", term - 1)), 409);
@@ -132,7 +132,7 @@ fn second_signal_exits_immediately() {
     // With all voters stopped the release waits for its answers, long enough for the second signal.
     voters.stop(0..5);
     agent.signal(Signal::SIGTERM);
-    eventually("the end has begun", || agent.code("/readyz") == 503);
+    eventually("the end has begun", || agent.code("/readyz?role=any") == 503);
     eventually("it releases", || !log_lines(&agent.log(), "releasing").is_empty());
     assert!(!agent.leads(), "it withdraws its claim before it releases");
     agent.signal(Signal::SIGINT);
@@ -222,7 +222,7 @@ fn listener_falls_back_to_ipv4() {
     let launch = Launch::new("one", voters.urls(), TTL).listen("[::]:0");
     let agent = launch.preload(&library).start();
     assert!(agent.address.is_ipv4(), "{}", agent.address);
-    eventually("it answers there", || agent.code("/readyz") == 200);
+    eventually("it answers there", || agent.code("/readyz?role=any") == 200);
 }
 
 #[test]
@@ -233,7 +233,7 @@ fn shutdown_is_prompt_when_voters_hang() {
     let leader = candidate("leader", &voters);
     eventually("a leader", || leader.leads());
     let standby = candidate("standby", &voters);
-    eventually("the standby is ready", || standby.code("/readyz") == 200);
+    eventually("the standby is ready", || standby.code("/readyz?role=any") == 200);
     voters.stop(0..5);
     let requested_at = boot_time();
     assert_eq!(standby.terminate().0, Some(0));
@@ -362,7 +362,7 @@ fn quorum_loss_ends_leadership_but_keeps_readiness() {
         !leads
     });
 
-    assert_eq!(agent.code("/readyz"), 200, "voters lost later do not make it unready");
+    assert_eq!(agent.code("/readyz?role=any"), 200, "voters lost later do not make it unready");
     eventually("leadership is over", || agent.status()["role"] == "standby");
     // The role ends by the clock, and it is not alive until its election has noticed.
     agent.wait_for_log("lost");
@@ -440,7 +440,7 @@ fn full_log_pipe_blocks_neither_election_nor_exit() {
     let mut command = quorate(&["run", "--election=orders", "--ttl=5s", &listen], voters.urls());
     command.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s");
     let mut child = Process(command.stderr(full).spawn().unwrap());
-    let leads = || send_request(free, "/leaderz").is_ok_and(|(code, _)| code == 200);
+    let leads = || send_request(free, "/leaderz?forMs=0").is_ok_and(|(code, _)| code == 200);
     eventually("a leader that cannot log", leads);
     throughout(WATCHED_TTL, || assert!(leads()));
     child.signal(Signal::SIGTERM);

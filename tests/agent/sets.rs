@@ -85,7 +85,7 @@ fn set_endpoints_select_election_by_name() {
         ("/leaderz?election=shard-0&election=shard-1", 400),
         ("/leaderz?election=shard-6", 404),
         ("/verify?term=7", 400),
-        ("/readyz", 200),
+        ("/readyz?role=any", 200),
         ("/readyz?role=leader", 200),
         ("/readyz?role=standby", 503),
         ("/readyz?election=shard-6", 404),
@@ -162,8 +162,8 @@ fn watch_and_status_file_cover_whole_set() {
     let agent = launch.flag("--status-file", path.to_str().unwrap()).start();
     eventually("it leads all", || led_elections(&agent).len() == 6);
 
-    let mut all = events(&agent, "/watch");
-    let mut third = events(&agent, "/watch?election=shard-3");
+    let mut all = events(&agent, "/watch?forMs=0");
+    let mut third = events(&agent, "/watch?election=shard-3&forMs=0");
     let mut first: Vec<_> = all.by_ref().take(6).collect();
     first.sort();
     let expected: Vec<_> = (0..6).map(|number| ("elected".to_owned(), format!("shard-{number}"))).collect();
@@ -381,7 +381,7 @@ fn comment_only_file_removes_all_elections_but_empty_file_is_ignored() {
 fn watch_reports_hundreds_of_added_elections() {
     let voters = Voters::warmed_up(3, TTL);
     let (agent, file) = with_file(&voters, "first\n");
-    let mut all = events(&agent, "/watch");
+    let mut all = events(&agent, "/watch?forMs=0");
     assert_eq!(all.next().unwrap().1, "first");
     std::fs::write(file.path(), "first\nadded-{1..300}\n").unwrap();
     let mut elected = std::collections::BTreeSet::new();

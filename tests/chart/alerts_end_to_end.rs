@@ -62,7 +62,7 @@ impl Deployment {
             let fresh = self.pods.last().unwrap();
             let series = format!("quorate_is_leader{{pod=\"{}\"}}", fresh.identity);
             eventually("the new one is ready, and scraped", || {
-                fresh.code("/readyz") == 200 && !monitoring.query(&series).is_empty()
+                fresh.code("/readyz?role=any") == 200 && !monitoring.query(&series).is_empty()
             });
             let standby = self.pods[..olds].iter().position(|pod| !pod.leads());
             let gone = self.pods.remove(standby.unwrap_or(0));

@@ -78,7 +78,9 @@ fn candidates_may_use_different_addresses_for_same_voter() {
     let here = start("here", urls.clone());
     eventually("the first leads", || here.holds(3));
     let there = start("there", other_urls.collect());
-    eventually("the second follows it", || there.sees_leader("here") && there.code("/readyz") == 200);
+    eventually("the second follows it", || {
+        there.sees_leader("here") && there.code("/readyz?role=any") == 200
+    });
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn candidate_service_reports_leader() {
     let namespace = TestNamespace::new("asks");
     let release = Release::install(&namespace, HELMS[0], &[]);
     let send_request =
-        r"exec 3<>/dev/tcp/elector-quorate/9797; printf 'GET /leaderz HTTP/1.0\r\n\r\n' >&3; cat <&3";
+        r"exec 3<>/dev/tcp/elector-quorate/9797; printf 'GET /leaderz?forMs=0 HTTP/1.0\r\n\r\n' >&3; cat <&3";
     for _ in 0..10 {
         eventually("the response names the leader", TEST_TIMEOUT, || {
             let asked = ["exec", "elector-quorate-voter-0", "--", "bash", "-c", send_request];

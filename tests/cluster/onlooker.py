@@ -18,7 +18,7 @@ def now():
 def answer(address):
     with socket.create_connection((address, 9797), timeout=0.3) as there:
         there.settimeout(0.3)
-        there.sendall(b"GET /leaderz HTTP/1.0\r\n\r\n")
+        there.sendall(b"GET /leaderz?forMs=0 HTTP/1.0\r\n\r\n")
         said = b""
         while part := there.recv(4096):
             said += part

@@ -23,7 +23,7 @@ fn one_mismatched_voter_is_reported_and_tolerated() {
     eventually("its status shows the voter", || error().contains("another configuration"));
     let errors = r#"quorate_voter_errors_total{voter="a",kind="mismatch"}"#;
     eventually("it is counted", || agent.metric(errors) > 0.0);
-    assert_eq!(agent.code("/readyz"), 200);
+    assert_eq!(agent.code("/readyz?role=any"), 200);
     let is_about_a = |line: &serde_json::Value| line["voter"] == "a" && line["kind"] == "mismatch";
     eventually("it is logged", || log_lines(&agent.log(), "voter error").iter().any(is_about_a));
     assert_eq!(count(&agent.log(), "inert"), 0);
@@ -42,7 +42,7 @@ fn inert_candidates_recover_after_voters_are_repaired() {
     store("1 x,y,z");
     let agent = Launch::new("agent", servers.urls(), TTL).election("agent").start();
     eventually("it is inert", || agent.metric("quorate_inert{reason=\"electorate\"}") > 0.0);
-    assert_eq!(agent.code("/readyz"), 503);
+    assert_eq!(agent.code("/readyz?role=any"), 503);
 
     block_on(async {
         let voters = connect(&servers);
@@ -63,7 +63,7 @@ fn inert_candidates_recover_after_voters_are_repaired() {
     });
 
     eventually("the agent leads", || agent.leads());
-    assert_eq!(agent.code("/readyz"), 200);
+    assert_eq!(agent.code("/readyz?role=any"), 200);
     assert!(agent.metric("quorate_inert{reason=\"electorate\"}") < 1.0);
     agent.wait_for_log("no longer inert");
 }

@@ -33,7 +33,7 @@ fn crashes(urls: &[String], group: usize, rounds: usize) -> Result<Vec<Duration>
         // Spread evenly over the time between two renewals.
         thread::sleep(spread(group * rounds + round, TTL / 5));
         let mut client = team.member(leader).client()?;
-        let last = client.get("/leaderz")?;
+        let last = client.get("/leaderz?forMs=0")?;
         team.member(leader).signal(Signal::SIGKILL)?;
         let validity = last.validity()?;
         // `until` is when that renewal was sent + D, and the validity was read no earlier than the request was sent.

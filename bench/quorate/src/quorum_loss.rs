@@ -163,12 +163,12 @@ impl Group {
         // Spread evenly over the time between two renewals.
         thread::sleep(spread(round, TTL / 5));
         let mut seen = Seen::default();
-        seen.record(&client.get("/leaderz")?)?;
+        seen.record(&client.get("/leaderz?forMs=0")?)?;
         self.break_it(round, leader)?;
         let broken = Instant::now();
         seen.broken = Some(broken);
         loop {
-            seen.record(&client.get("/leaderz")?)?;
+            seen.record(&client.get("/leaderz?forMs=0")?)?;
             let until = seen.until.context("the leader does not lead")?;
             if Instant::now() > until + AFTER_UNTIL {
                 break;

@@ -125,7 +125,7 @@ impl Servers {
 fn lead_one(urls: &[String]) -> Result<Release> {
     let spec = Spec { election: "bench-one", identity: "leader".to_owned(), ttl: None, urls, work: None };
     let agent = Agent::start(&spec)?;
-    wait("a leader", || Ok(agent.send_request("/leaderz")?.code == 200))?;
+    wait("a leader", || Ok(agent.send_request("/leaderz?forMs=0")?.code == 200))?;
     Ok(Box::new(move || {
         agent.signal(Signal::SIGTERM)?;
         agent.reap()

@@ -101,7 +101,7 @@ fn watch(
     let mut reported = Vec::new();
     while !should_stop.load(Ordering::SeqCst) {
         let begun = boot_time();
-        if let Ok(stream) = send(address, "/watch") {
+        if let Ok(stream) = send(address, "/watch?forMs=0") {
             stream.set_read_timeout(Some(POLL_INTERVAL)).unwrap();
             let mut lines = BufReader::new(stream);
             let mut line = Vec::new();
@@ -151,7 +151,7 @@ fn work(identity: &str, address: SocketAddr, resource: &Resource, should_stop: &
         }
 
         let requested_at = boot_time();
-        if let Ok((200, response)) = send_request(address, "/leaderz")
+        if let Ok((200, response)) = send_request(address, "/leaderz?forMs=0")
             && let Some(term) = LeaderEndpoint::Leaderz.term(&response)
         {
             let write = FencedWrite { identity: identity.to_owned(), term, requested_at };

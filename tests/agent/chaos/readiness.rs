@@ -1,6 +1,6 @@
 //! Readiness does not flap.
 //!
-//! `/readyz` stays 200 under every fault until the process is ended. `/readyz?role=leader` stays 200 while
+//! `/readyz?role=any` stays 200 under every fault until the process is ended. `/readyz?role=leader` stays 200 while
 //! there is no fault, the machine does not stall, and the leader gets CPU time.
 
 use std::net::SocketAddr;
@@ -15,8 +15,8 @@ use crate::chaos::stalls::Stalls;
 
 pub const VIOLATION: &str = "readiness flaps without a fault";
 
-const READY_PATH: &str = "/readyz";
-const LEADER_READY_PATH: &str = "/readyz?role=leader";
+const READY_PATH: &str = "/readyz?role=any";
+const LEADER_READY_PATH: &str = "/readyz?role=leader&forMs=0";
 /// Between two probes of one path.
 const PAUSE: Duration = Duration::from_millis(40);
 

@@ -38,7 +38,7 @@ fn leader_elector_clients_and_metric_readers_work_unchanged() {
     let one = Launch::new("one", voters.urls(), TTL).start();
     eventually("it leads", || one.leads());
     let two = Launch::new("two", voters.urls(), TTL).start();
-    eventually("it can take part", || two.code("/readyz") == 200 && two.sees_leader("one"));
+    eventually("it can take part", || two.code("/readyz?role=any") == 200 && two.sees_leader("one"));
     assert_eq!(
         [legacy_client_results(&one), legacy_client_results(&two)],
         [["acts", "acts"], ["waits", "waits"]]

@@ -104,7 +104,7 @@ fn leader_is_unknown_only_if_silent_voters_may_hide_it() {
 
     // This one has a quorum, but sees the lease only at b.
     let standby = launch("standby", &["a"]).start();
-    eventually("it has a quorum", || standby.send_request("/readyz").1.contains("2 of 3"));
+    eventually("it has a quorum", || standby.send_request("/readyz?role=any").1.contains("2 of 3"));
     assert_eq!(standby.status()["leaderUnknown"], true);
 
     stdout_of(&mut quorate(&["pause", "--election=orders", "--for=1h", "--ttl=2m"], voters.urls()));

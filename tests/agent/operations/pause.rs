@@ -60,7 +60,7 @@ fn pause_stops_all_clusters_shows_reason_and_expires() {
         assert_eq!(&agent.status()["pause"], pause);
         assert!((agent.metric("quorate_paused") - 1.0).abs() < 0.1);
         assert!((agent.metric("quorate_paused_until_timestamp_seconds") - until).abs() < 0.1);
-        assert_eq!(agent.code("/readyz"), 200, "it is able to take part, and will");
+        assert_eq!(agent.code("/readyz?role=any"), 200, "it is able to take part, and will");
         assert!(agent.send_request("/leaderz").1.contains(&format!("not leading; paused {details}")));
         let reported = agent.wait_for_log("paused: nobody leads");
         assert_eq!(reported.len(), 1);

@@ -111,7 +111,7 @@ fn candidates(operator: &Operator, launch: impl Fn(&str) -> Launch) -> [Agent; 2
 }
 
 fn leads(election: &str) -> impl Fn(&Agent) -> bool {
-    move |agent| agent.code(&format!("/leaderz?election={election}")) == 200
+    move |agent| agent.code(&format!("/leaderz?election={election}&forMs=0")) == 200
 }
 
 /// Replaces a file of names by a rename.

@@ -39,7 +39,7 @@ fn duplicate_server_gets_no_vote_and_is_logged_once() {
     eventually("the status tells", || only.status()["voter"][0]["error"].to_string().contains("same server"));
 
     // Whatever else asks hears the same.
-    assert_eq!(only.code("/readyz"), 503);
+    assert_eq!(only.code("/readyz?role=any"), 503);
     let up = |voter| only.metric(&format!("quorate_voter_up{{voter=\"{voter}\"}}")) > 0.0;
     eventually("the other server is up", || up("b"));
     assert_eq!((up("a"), up("c")), (false, false));
@@ -173,7 +173,7 @@ fn ttl_mismatch_makes_candidate_inert_while_leader_runs() {
         (reported[0]["theirs_ms"].as_u64(), reported[0]["ours_ms"].as_u64()),
         (Some(3_000), Some(7_000))
     );
-    let (code, ready) = misconfigured.send_request("/readyz");
+    let (code, ready) = misconfigured.send_request("/readyz?role=any");
     assert!(code == 200 && ready.contains("inert") && !ready.contains("able to take part"), "{ready}");
     let inert = || misconfigured.metric("quorate_inert{reason=\"ttl\"}");
     assert!(inert() > 0.0);

@@ -22,7 +22,7 @@ fn mixed_versions_hand_over_during_voter_change() {
     eventually("the released one leads", || old.leads());
     let first = old.term();
     let new = with_former(Launch::new("new", direct(), TTL)).start();
-    eventually("the present one stands by", || new.sees_leader("old") && new.code("/readyz") == 200);
+    eventually("the present one stands by", || new.sees_leader("old") && new.code("/readyz?role=any") == 200);
 
     old.resign(&[]);
     eventually("the present one leads", || new.term() > first && old.sees_leader("new"));

@@ -72,7 +72,7 @@ impl Rollout {
         self.started += 1;
         let launch = Launch::new(&format!("{program:?}-{}", self.started), self.voters.urls(), self.ttl);
         let agent = launch.environment("QUORATE_ON_EPOCH_RESET", "halt").with_program(program.path()).start();
-        eventually("it takes part", || agent.code("/readyz") == 200);
+        eventually("it takes part", || agent.code("/readyz?role=any") == 200);
         self.agents.push(agent);
     }
 

@@ -26,9 +26,9 @@ fn candidate_without_majority_of_new_voters_is_unready() {
     let agent = lists.agent("agent").start();
     let cause = "needs 2 of the new list d,e,f: no answer from d,e;";
     for process in [&candidate, &agent] {
-        eventually("it says why", || process.send_request("/readyz").1.contains(cause));
+        eventually("it says why", || process.send_request("/readyz?role=any").1.contains(cause));
     }
-    throughout(2 * TTL, || assert_eq!((candidate.code("/readyz"), candidate.leads()), (503, false)));
+    throughout(2 * TTL, || assert_eq!((candidate.code("/readyz?role=any"), candidate.leads()), (503, false)));
     assert_contains_all(&candidate.log(), &["needs 2 of the new list d,e,f"]);
     let (code, printed) = lists.output(&["check", "--election=orders"]);
     assert_contains_all(&printed, &["voters of the new list answer, and 2 are needed"]);
@@ -37,7 +37,7 @@ fn candidate_without_majority_of_new_voters_is_unready() {
     d.heal();
     eventually("it leads", || candidate.leads());
     eventually("both are ready", || {
-        [&candidate, &agent].iter().all(|process| process.code("/readyz") == 200)
+        [&candidate, &agent].iter().all(|process| process.code("/readyz?role=any") == 200)
     });
 }
 
@@ -53,8 +53,8 @@ fn empty_new_voters_block_readiness_unless_all_respond() {
     servers.restart_empty("de");
     servers.kill_servers("f");
     let second = servers.lists("abc", "def").candidate("second").start();
-    eventually("it waits", || second.send_request("/readyz").1.contains("waiting for d,e to join"));
-    assert_eq!((second.code("/readyz"), second.leads()), (503, false));
+    eventually("it waits", || second.send_request("/readyz?role=any").1.contains("waiting for d,e to join"));
+    assert_eq!((second.code("/readyz?role=any"), second.leads()), (503, false));
 }
 
 #[test]

@@ -150,11 +150,12 @@ impl Launch {
         Agent::listening(self.identity, child)
     }
 
-    /// Removes the `QUORATE_*` variables of the shell that runs the tests.
+    /// Removes the `QUORATE_*` variables of the shell that runs the tests, and those of a pod in which it runs.
     fn without_inherited_env(&mut self) -> &mut Command {
         for (name, _) in std::env::vars_os() {
             let is_inherited = self.command.get_envs().all(|(given, _)| given != name);
-            if is_inherited && name.as_encoded_bytes().starts_with(b"QUORATE_") {
+            let is_of_pod = name == "KUBERNETES_SERVICE_HOST" || name == "POD_NAME";
+            if is_inherited && (is_of_pod || name.as_encoded_bytes().starts_with(b"QUORATE_")) {
                 self.command.env_remove(name);
             }
         }
