@@ -176,7 +176,7 @@ test-sim: ## the real runtime and scripts under virtual time (FULL=yes: also the
 	@scripts/tools.sh rust nextest
 	$(NEXTEST) $(TIER) --run-ignored all --test-threads num-cpus $(SIM_TESTS) -- $(TESTS)
 
-MORE_TOOLS = systemd rust namespaces nextest servers scripting neighbours resources registry chart network browser mdbook nodejs jdk
+MORE_TOOLS = systemd rust namespaces nextest servers scripting neighbours resources registry balancer chart network browser mdbook nodejs jdk
 # Else the tests of upgrades would compile them next to the others.
 BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
 

@@ -142,16 +142,16 @@ paths:
       operationId: leaderz
       summary: Whether this candidate leads
       description: A worker calls this before each operation that only the leader may perform.
-      parameters: [$ref: "#/components/parameters/Election"]
+      parameters: [$ref: "#/components/parameters/PromisedTime", $ref: "#/components/parameters/Election"]
       responses:
         "200":
-          description: It leads, for long enough to stop its work in time.
+          description: It leads. Under `quorate run`, nobody else leads within `forMs`.
           headers:
             Quorate-Term: { $ref: "#/components/headers/Term" }
             Quorate-Leader: { $ref: "#/components/headers/Leader" }
             Quorate-Validity-Ms: { $ref: "#/components/headers/Validity" }
           content: { text/plain: { schema: { type: string } } }
-        "400": { $ref: "#/components/responses/WhichElection" }
+        "400": { $ref: "#/components/responses/Text", description: "`forMs` is not valid, or the request must name exactly one of several elections." }
         "404": { $ref: "#/components/responses/NoSuchElection" }
         "503":
           description: It does not lead, or its work must stop.
@@ -213,7 +213,7 @@ paths:
       tags: [election]
       operationId: watch
       summary: The present state, then every change
-      parameters: [$ref: "#/components/parameters/Election"]
+      parameters: [$ref: "#/components/parameters/PromisedTime", $ref: "#/components/parameters/Election"]
       responses:
         "200":
           description: |
@@ -222,7 +222,7 @@ paths:
           content:
             text/event-stream:
               schema: { $ref: "#/components/schemas/Event" }
-        "400": { $ref: "#/components/responses/WhichElection" }
+        "400": { $ref: "#/components/responses/Text", description: "`forMs` is not valid, or the request names more than one election." }
         "404": { $ref: "#/components/responses/NoSuchElection" }
         "503": { $ref: "#/components/responses/Text", description: 128 clients watch already. }
 
@@ -231,7 +231,7 @@ paths:
       tags: [election]
       operationId: resign
       summary: Hand leadership over
-      description: Responds when the work has stopped, the promises of `/verify` have passed, and the lease is released.
+      description: Responds when the work has stopped, all promises have passed, and the lease is released.
       security: [{}, token: []]
       parameters:
         - name: forMs
@@ -280,11 +280,15 @@ paths:
     get:
       tags: [health]
       operationId: readyz
-      summary: Whether this candidate can take part in the election
-      parameters: [$ref: "#/components/parameters/Role", $ref: "#/components/parameters/Election"]
+      summary: Whether this candidate leads, or can take part in the election
+      parameters:
+        - $ref: "#/components/parameters/Role"
+        - $ref: "#/components/parameters/PromisedTime"
+        - $ref: "#/components/parameters/Quorum"
+        - $ref: "#/components/parameters/Election"
       responses:
         "200": { $ref: "#/components/responses/Text", description: Ready. }
-        "400": { $ref: "#/components/responses/Text", description: "`role` is unknown." }
+        "400": { $ref: "#/components/responses/Text", description: "`role`, `forMs` or `quorum` is not valid, or a parameter looks like a mistyped `role`." }
         "404": { $ref: "#/components/responses/NoSuchElection" }
         "503": { $ref: "#/components/responses/Text", description: Not ready. }
 
@@ -321,11 +325,15 @@ paths:
       tags: [page]
       operationId: root
       summary: A page for browsers, and the leader's name for programs
-      description: A client that accepts `text/html` gets the page. The status code is that of `/readyz`, without regard to the work and its revision.
-      parameters: [$ref: "#/components/parameters/Role", $ref: "#/components/parameters/Election"]
+      description: A client that accepts `text/html` gets the page. The status code is that of `/readyz`, without regard to the work and its revision, and `readiness` defaults to `candidate`.
+      parameters:
+        - $ref: "#/components/parameters/Role"
+        - $ref: "#/components/parameters/PromisedTime"
+        - $ref: "#/components/parameters/Quorum"
+        - $ref: "#/components/parameters/Election"
       responses:
         "200": { $ref: "#/components/responses/Root", description: Ready. }
-        "400": { $ref: "#/components/responses/Text", description: "`role` is unknown." }
+        "400": { $ref: "#/components/responses/Text", description: "`role`, `forMs` or `quorum` is not valid." }
         "404": { $ref: "#/components/responses/NoSuchElection" }
         "503": { $ref: "#/components/responses/Root", description: Not ready. }
 
@@ -363,6 +371,18 @@ components:
       in: query
       description: "`any`: able to take part; `leader`: leading; `standby`: able, and not leading. Without it, the key `readiness` decides."
       schema: { type: string, enum: [any, leader, standby] }
+    PromisedTime:
+      name: forMs
+      in: query
+      description: |
+        Only for `quorate run`: for how long nobody else leads after this candidate has said that it leads. At most `timing.stopGrace`.
+        The default is 3000, or that limit if it is lower. A client that only watches gives 0. In a pod, SIGTERM ends the promise.
+      schema: { type: integer, minimum: 0 }
+    Quorum:
+      name: quorum
+      in: query
+      description: With `required`, a candidate is not able to take part after six TTLs without a quorum of voters.
+      schema: { type: string, enum: [required] }
     LeaseId:
       name: id
       in: path
@@ -377,7 +397,7 @@ components:
       description: The identity of that leader.
       schema: { type: string }
     Validity:
-      description: What is left of this candidate's own lease; 0 on a standby. It is not a promise, because a handover ends it early.
+      description: What is left of this candidate's own lease; 0 on a standby. It is not the promised time, because a handover ends the lease early.
       required: true
       schema: { $ref: "#/components/schemas/Milliseconds" }
 

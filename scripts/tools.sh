@@ -20,6 +20,7 @@
 #   neighbours  other people's Redis locks, for Python                          (what the tests need)
 #   resources   PostgreSQL, openssl, curl and jq                                (what the tests need)
 #   registry    docker-registry, a registry of images                           (what the tests need)
+#   balancer    HAProxy                                                         (what the tests need)
 #   lint        shellcheck, luacheck and actionlint
 #   nodejs      Node.js 18 or later                                             (what the example clients need)
 #   jdk         a JDK for Java 17 or later                                      (what the example clients need)
@@ -582,6 +583,8 @@ unpack() { # package, where to
     dpkg-deb -x "$scratch"/*.deb "$2"
     rm -rf "$scratch"
 }
+
+balancer() { have haproxy || [ -x /usr/sbin/haproxy ] || debian haproxy; }
 
 registry() {
     local program=$tools/registry/usr/bin/docker-registry

@@ -5,6 +5,7 @@ mod browser;
 mod history_limit;
 mod old_clients;
 mod page;
+mod readiness;
 mod status;
 
 use std::time::Duration;

@@ -18,6 +18,7 @@ mod names;
 mod one_voter;
 mod openapi;
 mod operations;
+mod promises;
 mod recovery;
 mod redlock_compat;
 mod redlock_failures;

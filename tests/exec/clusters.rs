@@ -119,7 +119,7 @@ fn metrics_count_eligible_candidates_of_other_cluster() {
         |name| Launch::new(name, fixture.voters.urls(), LONG_TTL).environment("QUORATE_CLUSTER", "east");
     let leader = east("leader").start();
     eventually("east leads", || leader.leads());
-    let _standby = start_ready(east("standby"));
+    let _standby = start_ready(east("standby").flag("--readiness", "candidate"));
     let links: Vec<_> = fixture.voters.servers.iter().map(|server| Forwarder::to(server.port())).collect();
     let urls = ["a", "b", "c"].into_iter().zip(links.iter().map(Forwarder::url));
     let west = Launch::new("west", urls, LONG_TTL).environment("QUORATE_CLUSTER", "west").start();

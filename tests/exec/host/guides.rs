@@ -61,7 +61,6 @@ fn service_setup_and_operation_match_guides() {
         let _second = machine.start(&mut machine.shell_on_host_2("exec quorate exec -- orders-worker"));
         poll_and_compare(&machine, &DocumentedOutput::on("hosts/systemd.md", "status"));
         poll_and_compare(&machine, &DocumentedOutput::on("operate/monitoring.md", "scrape"));
-        poll_and_compare(&machine, &DocumentedOutput::on("reference/http-api.md", "leaderz"));
         DocumentedOutput::on("reference/http-api.md", "watch").assert_eventually_matches(|| {
             combined_output(&machine, "curl --no-buffer --max-time 1 localhost:9797/watch")
         });

@@ -106,6 +106,11 @@ pub(super) fn pod(environment: &Environment) -> Option<PodInfo> {
     })
 }
 
+/// Whether the environment is that of a pod. The kubelet sets the first variable in every container.
+pub(super) fn is_in_pod(environment: &Environment) -> bool {
+    ["KUBERNETES_SERVICE_HOST", "POD_NAME"].iter().any(|name| environment.text(name).is_some())
+}
+
 /// The revision of this process's pod. Manifests use the longer variable if the work has its own
 /// `POD_REVISION`.
 pub(super) fn revision(environment: &Environment) -> Option<String> {

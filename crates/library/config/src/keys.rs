@@ -151,7 +151,7 @@ pub const KEYS: &[Key] = &[
         "How long before the end of the lease all work must have stopped"),
     key("timing.drainTimeout", "`30s`", "`0s` to `1h`", |c| Some(duration_value(c.timing.drain_timeout)),
         "How long the work may take to stop after SIGTERM or `quorate resign`"),
-    key("readiness", "`candidate`", "`candidate`, `leader`", |c| Some(text(c.readiness.word())),
+    key("readiness", "`candidate`; for `run` outside a pod: `leader`", "`candidate`, `leader`", |c| c.readiness.map(|readiness| text(readiness.word())),
         "When [`/readyz`](http-api.md) returns 200: while the candidate can take part in the election, or only while it leads").flag("--readiness", "WHO").for_candidates(),
     key(WATCHDOG, "`exec`: `kill`, `run`: `none`", "`none`, `exit`, `kill`", |c| c.watchdog.map(|kind| text(kind.word())),
         "What happens if the work has not stopped shortly before the lease ends. With `exit` the process exits. With `kill` the kernel kills it, even while it is suspended or frozen ([details](exec.md#if-quorate-itself-cannot-run))").flag("--watchdog", "WHAT").for_candidates(),

@@ -90,9 +90,9 @@ pub struct Tenure {
     pub(crate) process: usize,
     /// The latest end that `remaining` has shown.
     pub(crate) promised_until: Duration,
-    /// The latest end that `/verify` has promised.
+    /// The latest end that `/verify` or a yes of `quorate run` has promised.
     pub(crate) verified_until: Duration,
-    /// The same from the response on, with the fence margin. The release waits for that.
+    /// The same as the candidate counts it, with any margin. The release waits for that.
     pub(crate) kept_until: Duration,
     /// When the work has begun to stop.
     pub(crate) stopping_at: Duration,
@@ -257,6 +257,15 @@ pub(crate) enum CommandKind {
     Resume,
     Switchover { to_host: usize },
     ChangeVoters,
+}
+
+impl Tenure {
+    /// The worker acts `until` the end of a promise, for which the lease is kept until `kept_until`.
+    pub(crate) fn record_promised_act(&mut self, until: Duration, kept_until: Duration) {
+        self.verified_until = self.verified_until.max(until);
+        self.kept_until = self.kept_until.max(kept_until);
+        self.span.end = self.span.end.max(until);
+    }
 }
 
 impl Grant {

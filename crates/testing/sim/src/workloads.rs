@@ -131,7 +131,7 @@ impl<'a> TenureRecorder<'a> {
         sleep(takes).await;
         let tenure = &mut world.history().tenures[self.index];
         info!(name = tenure.name, ?reason, "work ends");
-        // A verified act goes on for its time.
+        // A promised act goes on for its time.
         tenure.span.end = time::now().max(tenure.verified_until);
     }
 }

@@ -176,7 +176,7 @@ impl ExecSettings {
             min_ready: rollout.min_ready,
             trials: rollout.trials,
             has_set: config.election_set.is_some() && self.limit == 1,
-            needs_trial: config.readiness == Readiness::Leader,
+            needs_trial: config.readiness == Some(Readiness::Leader),
             state_dir: self.state_dir.clone(),
             in_cluster: config.pod.as_ref().map(|pod| InCluster { api_address: pod.api_address }),
         });

@@ -55,7 +55,7 @@ impl Agent {
         let scrape: MetricsRenderer = Arc::new(|| Ok("quorate_build_info 1\n".to_owned()));
         let directory = Directory::new(handle.candidate_info().clone(), Mode::One, Arc::new(()));
         let _entry = directory.enter(&election, quorate_steering::switchover_channel().0);
-        let endpoints = Endpoints::new(directory, scrape, readiness, None, closing.clone());
+        let endpoints = Endpoints::new(directory, scrape, Some(readiness), None, closing.clone());
         let serving = tokio::spawn(serve(listener, None, endpoints));
         Self { handle, address, serving, _close: closing.clone().drop_guard(), closing, _election: election }
     }

@@ -91,7 +91,8 @@ pub(super) fn pauses(history: &History, verdict: &mut Verdict) {
             continue;
         }
         let acts_in_it = |tenure: &&Tenure| {
-            tenure.span.start < guaranteed.end && tenure.last_act.is_some_and(|act| act > guaranteed.start)
+            tenure.span.start < guaranteed.end
+                && tenure.last_act.unwrap_or_default().max(tenure.verified_until) > guaranteed.start
         };
         let work = history.tenures_of(&pause.name).find(acts_in_it);
         verdict.check(Oracle::Pause, work.is_none(), || format!("in the pause {guaranteed:?}: {work:?}"));

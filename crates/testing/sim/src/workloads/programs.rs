@@ -6,11 +6,12 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::Request;
+use axum::response::Response;
 use futures_util::FutureExt;
-use quorate_agent::Endpoints;
+use quorate_agent::{Endpoints, Promises};
 use quorate_config::Readiness;
 use quorate_host::clock;
-use quorate_proto::default_fence_margin;
+use quorate_proto::{default_fence_margin, whole_ms};
 use quorate_runtime::metrics::Metrics;
 use quorate_runtime::{Resigner, WorkHandle};
 use quorate_steering::{Directory, Mode, Preference};
@@ -22,10 +23,16 @@ use super::ballot_store::MemoryBallotStore;
 use super::gate::{self, Run};
 use super::rollouts::Behavior;
 use super::scraper::{render, run_with_scraping};
-use super::{NAME, TenureRecorder, WORK_INTERVAL, WaitRecorder, agent};
+use super::{NAME, TenureRecorder, WORK_INTERVAL, WaitRecorder, agent, config};
 use crate::history::{Sample, Tenure};
+use crate::oracles::STOP_GRACE;
 use crate::process::Process;
 use crate::time::{self, NEVER, random_duration_ms};
+
+/// The routes whose 200 is a promise under `quorate run`. Each query is open for `forMs`.
+const PROMISING_ROUTES: [&str; 3] = ["/leaderz?", "/readyz?", "/readyz?role=leader&"];
+/// What the manual promises without `forMs`, unless the stop grace is shorter.
+const DEFAULT_PROMISE: Duration = Duration::from_secs(3);
 
 /// How a program runs.
 struct Setup {
@@ -57,7 +64,7 @@ async fn run_exec(process: Arc<Process>, setup: Setup) {
 }
 
 /// `quorate run`. Its worker asks before each act, so the lease may outlast a jeopardy, and nothing has to
-/// stop.
+/// stop. Each act lasts for the promised time.
 pub async fn sidecar(process: Arc<Process>, priority: u16) {
     let setup =
         Setup { priority, has_command: false, verifies: process.world.rng().bool(), ballot_store: None };
@@ -92,14 +99,17 @@ async fn campaign(process: &Arc<Process>, setup: Setup, work: impl AsyncFn(&Work
 
     let elections = directory.clone();
     let metrics = Arc::new(move || Ok(render(&metrics, &elections)));
+    let promises = (!has_command).then(|| Promises::new(&config(process), &process.shutdown));
     let routes =
-        Endpoints::new(directory, metrics.clone(), Readiness::Leader, None, CancellationToken::new())
+        Endpoints::new(directory, metrics.clone(), Some(Readiness::Leader), None, CancellationToken::new())
+            .with_promises(promises.clone())
             .into_router();
 
-    let campaigning = gate::campaign(set, has_command, ballot_store, work, shutdown);
+    let campaigning = gate::campaign(set, promises, ballot_store, work, shutdown);
     tokio::select! {
         biased;
         () = verify(process, routes.clone()), if verifies => {}
+        () = act_after_each_yes(process, routes.clone()), if !has_command => {}
         () = run_with_scraping(process, || metrics().unwrap(), campaigning) => {}
         () = monitor(process, routes) => {}
     }
@@ -121,14 +131,55 @@ async fn verify(process: &Process, routes: Router) {
         let response = routes.clone().oneshot(request).await.unwrap();
         if let Some(validity) = response.headers().get("quorate-validity-ms") {
             let validity = Duration::from_millis(validity.to_str().unwrap().parse().unwrap());
-            let until = asked + validity;
             let kept_until = time::now() + validity + default_fence_margin(world.ttl());
-            let tenure = &mut world.history().tenures[index];
-            tenure.verified_until = tenure.verified_until.max(until);
-            tenure.kept_until = tenure.kept_until.max(kept_until);
-            tenure.span.end = tenure.span.end.max(until);
+            world.history().tenures[index].record_promised_act(asked + validity, kept_until);
         }
     }
+}
+
+/// The worker of `quorate run`. It also asks while the leadership ends.
+async fn act_after_each_yes(process: &Process, routes: Router) {
+    let world = &process.world;
+    let mut rng = world.rng();
+    let stop_grace = world.scaled(STOP_GRACE);
+    loop {
+        tokio::select! {
+            () = sleep(world.scaled(random_duration_ms(&mut rng, 200..2000))) => {}
+            () = world.critical_moments.notified() => {}
+        }
+        let route = rng.choice(PROMISING_ROUTES).unwrap();
+        let (path, time) = if rng.bool() {
+            (route.to_owned(), stop_grace.min(DEFAULT_PROMISE))
+        } else {
+            let time = random_duration_ms(&mut rng, 1..whole_ms(stop_grace));
+            (format!("{route}forMs={}", time.as_millis()), time)
+        };
+
+        let is_own = |tenure: &Tenure| tenure.process == process.number;
+        let Some(index) = world.history().tenures.iter().rposition(is_own) else { continue };
+        let response = get(&routes, &path);
+        // The routes show a new term a moment before its tenure is recorded.
+        let is_recorded = term_shown(&routes) == Some(world.history().tenures[index].term);
+        if response.status().is_success() && is_recorded {
+            // The host's clock measures the time, and may be a little fast or slow.
+            let [until, kept_until] = [0.995, 1.005].map(|rate| time::now() + time.mul_f64(rate));
+            world.history().tenures[index].record_promised_act(until, kept_until);
+        }
+    }
+}
+
+/// Responds within this turn of the process.
+fn get(routes: &Router, path: &str) -> Response {
+    let request = Request::get(path).body(Body::empty()).unwrap();
+    routes.clone().oneshot(request).now_or_never().unwrap().unwrap()
+}
+
+fn numeric_header(response: &Response, name: &str) -> Option<u64> {
+    Some(response.headers().get(name)?.to_str().unwrap().parse().unwrap())
+}
+
+fn term_shown(routes: &Router) -> Option<u64> {
+    numeric_header(&get(routes, "/leaderz?forMs=0"), "quorate-term")
 }
 
 /// Asks at random instants, and soon after any work has begun or has had to stop.
@@ -150,13 +201,9 @@ async fn monitor(process: &Process, routes: Router) {
 
 /// All responses are from one turn of the process. `None` once it has left the election.
 fn sample(process: &Process, routes: &Router) -> Option<Sample> {
-    let get = |path| {
-        let request = Request::get(path).body(Body::empty()).unwrap();
-        routes.clone().oneshot(request).now_or_never().unwrap().unwrap()
-    };
-
-    let leaderz = get("/leaderz");
-    let number = |name| Some(leaderz.headers().get(name)?.to_str().unwrap().parse::<u64>().unwrap());
+    let get = |path| get(routes, path);
+    let leaderz = get("/leaderz?forMs=0");
+    let number = |name| numeric_header(&leaderz, name);
     let validity = Duration::from_millis(number("quorate-validity-ms")?);
 
     let metrics = to_bytes(get("/metrics").into_body(), usize::MAX).now_or_never().unwrap().unwrap();
@@ -172,7 +219,8 @@ fn sample(process: &Process, routes: &Router) -> Option<Sample> {
         term: number("quorate-term"),
         validity,
         is_leaderz_ok: leaderz.status().is_success(),
-        is_ready: ["/readyz", "/readyz?role=leader"].map(|path| get(path).status().is_success()),
+        is_ready: ["/readyz?forMs=0", "/readyz?role=leader&forMs=0"]
+            .map(|path| get(path).status().is_success()),
         is_leader_metric: gauge("quorate_is_leader{") == 1,
         voters_held: gauge("quorate_voters_held{"),
     })

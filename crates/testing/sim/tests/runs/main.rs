@@ -24,6 +24,7 @@ mod pauses;
 mod placement;
 mod planted;
 mod priorities;
+mod promises;
 mod random;
 mod releases;
 mod renewals;

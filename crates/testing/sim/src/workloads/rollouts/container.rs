@@ -87,7 +87,7 @@ pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Ce
     };
     let ballot_store =
         template.releases_after_crash.then(|| MemoryBallotStore::new(&process, template.name.clone()));
-    let campaigning = gate::campaign(set, true, ballot_store, work, probing);
+    let campaigning = gate::campaign(set, None, ballot_store, work, probing);
     run_with_scraping(&process, || render(&metrics, &directory), campaigning).await;
 }
 
@@ -101,7 +101,7 @@ async fn probe(
     let revision = directory.revision();
     let no_metrics = Arc::new(|| Ok(String::new()));
     let routes =
-        Endpoints::new(directory, no_metrics, readiness, None, CancellationToken::new()).into_router();
+        Endpoints::new(directory, no_metrics, Some(readiness), None, CancellationToken::new()).into_router();
 
     let mut waiting = None;
     loop {
