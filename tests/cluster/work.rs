@@ -1,5 +1,5 @@
 //! Work that follows leadership in real pods: `quorate exec` as the entry point while the node has faults, and a worker
-//! next to a native sidecar. The sink keeps every action in the order of arrival.
+//! next to a sidecar. The sink keeps every action in the order of arrival.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,6 +8,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_testkit::candidate::{boot_time, since};
+use quorate_testkit::manual;
 use serde_json::{Value, json};
 
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name};
@@ -328,4 +329,37 @@ fn native_sidecar_releases_lease_after_worker_stops() {
     let status = serde_json::from_str(&fixture.namespace.kubectl_stdout(&["get", "--raw", &path])).unwrap();
     assert_eq!(election_reason(&status, next.term), "released", "nobody had to wait for a lease to lapse");
     assert!(fixture.namespace.pods("app=work").iter().all(|pod| name(pod) != former.pod));
+}
+
+/// Kubernetes signals both containers at once, and the worker's last action takes another second.
+#[test]
+fn plain_sidecar_with_documented_hook_waits_for_last_action() {
+    let blocks = manual::blocks("kubernetes/readiness-and-traffic.md", "yaml");
+    let hook: Value =
+        serde_yaml::from_str(blocks.iter().find(|block| block.contains("preStop")).unwrap()).unwrap();
+    let mut manifest: Value = serde_yaml::from_str(include_str!("sidecar.yaml")).unwrap();
+    let pod = manifest["spec"]["template"]["spec"].as_object_mut().unwrap();
+    let mut candidate = pod.remove("initContainers").unwrap()[0].take();
+    candidate.as_object_mut().unwrap().remove("restartPolicy");
+    candidate["lifecycle"] = hook["lifecycle"].clone();
+    // The default TTL, for a promise of 3 s.
+    candidate["env"].as_array_mut().unwrap().retain(|variable| variable["name"] != "QUORATE_TIMING_TTL");
+    let containers = pod["containers"].as_array_mut().unwrap();
+    let script = containers[0]["args"][0].as_str().unwrap();
+    // The candidate may refuse by then, so the worker does not ask again.
+    let finishing = script.replace("if leads; then sleep 1; tell stopped; fi", "sleep 1; tell stopped");
+    assert_ne!(finishing, script);
+    containers[0]["args"][0] = finishing.into();
+    containers.push(candidate);
+
+    let fixture = WorkerFixture::new("plain-sidecar", &manifest.to_string());
+    fixture.namespace.kubectl_stdout(&["rollout", "status", "deployment/work", "--timeout=5m"]);
+    let former = fixture.last().unwrap();
+    let asked = boot_time();
+    fixture.namespace.kubectl_stdout(&["delete", "pod", &former.pod]);
+    fixture.await_successor(&former, asked);
+    let records = fixture.records();
+    let last_of_former = records.iter().rev().find(|record| record.term == former.term).unwrap();
+    assert_eq!(last_of_former.what, "stopped");
+    assert_eq!(fixture.stale_records(), []);
 }
