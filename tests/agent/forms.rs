@@ -376,7 +376,7 @@ fn no_campaign_until_worker_is_healthy(form: Form) {
     let candidate = fixture.start_with_health_check("slow", &file);
     let Candidate::Process(agent) = &candidate else { return };
     throughout(TTL, || assert!(fixture.led_by(&candidate).is_empty()));
-    let (code, response) = agent.send_request("/readyz");
+    let (code, response) = agent.send_request("/readyz?role=any");
     assert!(code == 503 && response.contains("the worker is not healthy"), "{response}");
     assert_eq!(fixture.history(), [""; 0]);
     eventually("status says why", || {
@@ -387,7 +387,7 @@ fn no_campaign_until_worker_is_healthy(form: Form) {
     for _ in 0..2 {
         std::fs::write(&file, "").unwrap();
         fixture.wait_until_leads_all(&candidate);
-        assert_eq!(agent.code("/readyz"), 200);
+        assert_eq!(agent.code("/readyz?role=any"), 200);
         std::fs::remove_file(&file).unwrap();
         eventually("it has handed over", || fixture.led_by(&candidate).is_empty());
     }
@@ -485,5 +485,5 @@ fn empty_set_is_ready() {
     std::fs::write(file.path(), "# none\n").unwrap();
     let launch = Launch::new("one", voters.urls(), TTL).without("--election=orders");
     let agent = launch.flag("--election-file", file.path().to_str().unwrap()).start();
-    assert_eq!(agent.code("/readyz"), 200);
+    assert_eq!(agent.code("/readyz?role=any"), 200);
 }
