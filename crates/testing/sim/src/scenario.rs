@@ -270,7 +270,10 @@ impl Scenario {
             }
             Workload::Election => match process.world.rng().u8(..4) {
                 0 => programs::exec(process, priority).boxed_local(),
-                1 => programs::sidecar(process, priority).boxed_local(),
+                1 => {
+                    let verifies = process.world.rng().bool();
+                    programs::sidecar(process, priority, verifies).boxed_local()
+                }
                 _ => elections::candidate(process, priority).boxed_local(),
             },
             Workload::Set => elections::set_member(process, priority, names).boxed_local(),

@@ -64,10 +64,9 @@ async fn run_exec(process: Arc<Process>, setup: Setup) {
 }
 
 /// `quorate run`. Its worker asks before each act, so the lease may outlast a jeopardy, and nothing has to
-/// stop. Each act lasts for the promised time.
-pub async fn sidecar(process: Arc<Process>, priority: u16) {
-    let setup =
-        Setup { priority, has_command: false, verifies: process.world.rng().bool(), ballot_store: None };
+/// stop. Each act lasts for the promised time. If it `verifies`, it also asks `/verify`.
+pub async fn sidecar(process: Arc<Process>, priority: u16, verifies: bool) {
+    let setup = Setup { priority, has_command: false, verifies, ballot_store: None };
     campaign(&process, setup, async |handle, _, mut run| {
         let holding = TenureRecorder::begin(&process, NAME, run.term);
         holding.record(|tenure| tenure.ready_at = Some(Duration::ZERO));

@@ -11,7 +11,7 @@ fn failover() -> History {
     let history = run(async |world| {
         world.start(0, |process| programs::exec(process, 0));
         sleep(VOTER_JOIN_TIME).await;
-        world.start(1, |process| programs::sidecar(process, 0));
+        world.start(1, |process| programs::sidecar(process, 0, true));
         break_links(world, links(0, None), LinkFault::Partition, NEVER);
         sleep(TTL + 2 * SECOND).await;
         assert_eq!(holders(world), [0, 1]);

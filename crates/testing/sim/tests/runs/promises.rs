@@ -5,12 +5,12 @@ use quorate_sim::workloads::programs;
 
 use super::*;
 
-/// The leadership of host 0 ends while its worker acts.
+/// The leadership of host 0 ends while its worker acts. A promise of `/verify` would hide a broken one.
 fn assert_kept(oracle: Oracle, end: impl AsyncFnOnce(&Arc<World>)) {
     let history = run(async |world| {
-        world.start(0, |process| programs::sidecar(process, 0));
+        world.start(0, |process| programs::sidecar(process, 0, false));
         sleep(VOTER_JOIN_TIME).await;
-        world.start(1, |process| programs::sidecar(process, 0));
+        world.start(1, |process| programs::sidecar(process, 0, false));
         sleep(TTL).await;
         assert_eq!(holders(world), [0]);
         end(world).await;
