@@ -34,7 +34,7 @@ paths:
           in: header
           description: |
             The id for the new lease: random, and new for each request. With it the client can delete a lease
-            whose response it never got. Earlier agents ignore the header, so use the `id` of a response.
+            whose response it never got.
           schema: { $ref: "#/components/schemas/ChosenLeaseId" }
       requestBody:
         required: true

@@ -22,7 +22,7 @@ Examples:
   # for a script
   quorate version -o json | jq -r .version
 
-docs/operate/upgrading.md has a table of all versions and formats.";
+docs/operate/upgrading.md has a table of all formats.";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum VersionOutput {

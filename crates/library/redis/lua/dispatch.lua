@@ -51,7 +51,7 @@ for field in pairs(removed) do
   fields[count] = field
 end
 if count > 0 and type(redis.pcall('HDEL', MEMORY, unpack(fields, 1, count))) == 'table' then
-  -- The user may lack this right, which the first release did not need: the released record stays.
+  -- The user may lack this optional right: the released record stays.
   for field, text in pairs(removed) do
     if groups[field] then
       -- A later request of this script may have shown the group's version for it, and a lower one would look like a rollback.

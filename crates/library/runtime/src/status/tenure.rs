@@ -89,7 +89,7 @@ impl Tenure {
     #[doc(hidden)]
     pub fn end_as_killed_container(&mut self, last_renewal: String) {
         self.to = Some(last_renewal);
-        // Earlier versions count this reason as churn, whereas they take an unknown one for a planned stop.
+        // This reason counts as churn.
         self.ended = Some(end_reason_str(EndReason::Lapsed).to_owned());
         self.cut_off = Some(CONTAINER_KILLED.to_owned());
     }

@@ -71,8 +71,7 @@ pub struct Switchover {
     pub term: Term,
     /// Who requested the switchover.
     pub by: String,
-    /// Why a candidate requested the switchover; `None` for an operator. Earlier versions of Quorate take
-    /// every request for an operator's.
+    /// Why a candidate requested the switchover; `None` for an operator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub cause: Option<SwitchoverCause>,

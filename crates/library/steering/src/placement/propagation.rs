@@ -31,9 +31,11 @@ impl RequestPropagationWait {
         Self { begun: inputs.now, before, took: OnceLock::new() }
     }
 
-    /// How long the wait for the other candidates took; `None` until it is over. No work may begin during a
-    /// pause, and each candidate reads the pauses before it leads. A full list may hide candidates, so then all
-    /// that it shows have to respond.
+    /// How long the wait for the other candidates took; `None` until it is over.
+    ///
+    /// A candidate that has not read a pause cannot lead (protocol.md, P2), but it campaigns for each election
+    /// that becomes free. So the wait is short, unless there are so many candidates that the list is full or
+    /// lacks a member. Then it lasts until all have had the time to read the pause.
     pub(crate) fn took(&self, reason: HandoverReason, inputs: &DecisionInputs<'_>) -> Option<Duration> {
         let DecisionInputs { now, me, roster, has_unlisted_members, max_propagation, .. } = *inputs;
         let waited = now.observer_elapsed(self.begun);

@@ -46,8 +46,7 @@ pub(super) struct VoterSnapshot {
     pub(super) reply: Option<Reply>,
     /// The voter's stored data, as of the last poll.
     pub(super) survey: Option<Result<Survey, VoterError>>,
-    /// The election records in the storage format of Quorate 0.1.0-pre1, listed once at the first successful
-    /// poll.
+    /// The election records of format 1, listed once at the first successful poll.
     legacy: Option<LegacyRecords>,
     /// Whether the Redis user lacks the permission to list keys, which is needed to find records in the old
     /// storage format 1.

@@ -33,8 +33,7 @@ pub struct ResignTarget {
 
 /// All candidates of this host.
 pub struct Host {
-    /// The candidate at the configured address. Only this candidate gets the bearer token. It is listed
-    /// separately because earlier Quorate releases do not advertise a configured port.
+    /// The candidate at the configured address. Only this candidate gets the bearer token.
     pub(super) configured: Option<CandidateClient>,
 }
 

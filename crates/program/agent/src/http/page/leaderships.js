@@ -64,7 +64,6 @@ const gapUntilNow = (led, status) => {
 
 // The latest leaderships, oldest first.
 const leadershipsOf = (status) => {
-  // Behind a Service, an older Quorate may respond, which sends no verdicts.
   const { history = [], leaderChanges = [], leader } = status;
   if (history.length === 0) return [];
 
