@@ -191,7 +191,6 @@ serverName: {{ . | quote }}
 --ttl: QUORATE_TIMING_TTL
 --readiness: QUORATE_READINESS
 --watchdog: QUORATE_WATCHDOG
---hard-fence: QUORATE_HARD_FENCE
 --status-file: QUORATE_STATUS_FILE
 --listen: QUORATE_HTTP_LISTEN
 --socket: QUORATE_SOCKET
