@@ -241,7 +241,9 @@ fn read(file: &Path) -> anyhow::Result<String> {
     if length.with_context(|| format!("cannot read {name}"))? as u64 > INPUT_LIMIT_BYTES {
         bail!("{name} has more than {} MiB: split it", INPUT_LIMIT_BYTES >> 20);
     }
-    files::text(&bytes).with_context(|| format!("{name} is not text in UTF-8 or UTF-16: save it as UTF-8"))
+    files::text(&bytes).with_context(|| {
+        format!("{name} is not text in UTF-8, or in UTF-16 with a byte-order mark: save it as UTF-8")
+    })
 }
 
 impl InjectArguments {

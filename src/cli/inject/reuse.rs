@@ -50,7 +50,7 @@ impl SettingsSource for FlagSettingsSource<'_> {
             None if arguments.has_voter_flags() => {}
             None => {
                 return Err(
-                    "it has no injection whose settings could be reused: give all flags, with --release or \
+                    "it has no injection whose settings can be read: give all flags, with --release or \
                             --voter, or choose other workloads with --only"
                         .into(),
                 );

@@ -142,7 +142,7 @@ pub fn read(path: &Path) -> Result<ElectionNames, InvalidText> {
         .map_err(|error| unreadable(format!("cannot be read, {error}")))?;
     let text = files::text(&bytes).ok_or_else(|| InvalidText {
         remedy: "save it as UTF-8",
-        ..unreadable("is not text in UTF-8 or UTF-16".to_owned())
+        ..unreadable("is not text in UTF-8, or in UTF-16 with a byte-order mark".to_owned())
     })?;
     parse_file(path, &text)
 }

@@ -34,7 +34,7 @@ pub enum FileError {
     #[error("is a pipe, and it is read again at every connection")]
     Pipe,
     /// The password file does not contain valid text.
-    #[error("is not text in UTF-8 or UTF-16")]
+    #[error("is not text in UTF-8, or in UTF-16 with a byte-order mark")]
     NotText,
     /// The password file is empty.
     #[error("is empty")]
