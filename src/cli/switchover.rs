@@ -69,7 +69,7 @@ fn print_event(event: SwitchoverEvent<'_>) {
     match event {
         SwitchoverEvent::LeaderIsStopping => output::print_error(
             "the leader is stopping its work, or has crashed; its lease is kept until the work has stopped or the lease expires, \
-             and for any time that /verify has promised",
+             and for any time that it has promised to a worker",
         ),
         SwitchoverEvent::WaitingForWork { leader } => {
             output::print_error(&format!("{leader} leads; waiting until its work is ready"));

@@ -7,6 +7,14 @@ use quorate_testkit::TTL;
 use quorate_testkit::candidate::{Launch, Voters, boot_time, eventually, leader_and_standby, since};
 
 #[test]
+fn plain_readyz_of_run_needs_the_name_of_one_of_several_elections() {
+    let voters = Voters::warmed_up(3, TTL);
+    let agent = Launch::new("set", voters.urls(), TTL).election("shard-{0..1}").start();
+    eventually("it leads", || agent.code("/readyz?election=shard-0&forMs=0") == 200);
+    assert_eq!((agent.code("/readyz"), agent.code("/readyz?role=any")), (400, 200));
+}
+
+#[test]
 fn plain_readyz_of_run_means_leader_outside_a_pod() {
     let voters = Voters::warmed_up(3, TTL);
     let launch = |identity: &str| Launch::new(identity, voters.urls(), TTL);

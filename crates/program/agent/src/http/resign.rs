@@ -217,7 +217,7 @@ async fn handover_response(
         }
         Err(_) => {
             let message = format!(
-                "{what} being handed over: {whose} work was asked to stop and is still running, or /verify has promised more time"
+                "{what} being handed over: {whose} work was asked to stop and is still running, or a worker was promised more time"
             );
             text_response(StatusCode::ACCEPTED, message)
         }

@@ -79,7 +79,7 @@ async fn perform_switchover(entry: &ElectionEntry, peer: Peer, query: &str) -> R
 /// Waits for the next leader and its work.
 async fn wait_for_outcome_response(entry: &ElectionEntry, plan: &SwitchoverPlan) -> Response {
     let handle = &entry.handle;
-    let message = "the leader still leads: its work has not stopped yet, /verify has promised more time, or the chosen candidate has dropped out";
+    let message = "the leader still leads: its work has not stopped yet, a worker was promised more time, or the chosen candidate has dropped out";
     let mut response = text_response(StatusCode::ACCEPTED, message);
     let mut last_term = plan.from.term;
 
