@@ -24,11 +24,13 @@ fn assert_inject_and_injector_probe(object: &Value, settings: &Settings, path: &
 }
 
 #[test]
-fn every_kind_but_stateful_set_requires_quorum() {
-    for kind in ["Deployment", "DaemonSet", "Job", "CronJob"] {
+fn every_kind_but_stateful_set_and_daemon_set_requires_quorum() {
+    for kind in ["Deployment", "Job", "CronJob"] {
         assert_inject_and_injector_probe(&workload(kind, &json!({})), &settings(), WITH_QUORUM);
     }
-    assert_inject_and_injector_probe(&workload("StatefulSet", &json!({})), &settings(), PLAIN);
+    for kind in ["StatefulSet", "DaemonSet"] {
+        assert_inject_and_injector_probe(&workload(kind, &json!({})), &settings(), PLAIN);
+    }
 }
 
 #[test]
