@@ -103,6 +103,20 @@ fn assert_contains_all(text: &str, all: &[&str]) {
 }
 
 #[test]
+fn voter_with_replica_and_without_witnesses_is_not_called_safest() {
+    let fixture = ThreeVoters::new();
+    let replica = Version::Redis70.start();
+    replica.replicate(Some(&fixture.servers[1])).unwrap();
+    for words in ["status --election=orders", "status --election=shard-{0..1}", "status --all", "check"] {
+        let mut command = quorate(&words.split(' ').collect::<Vec<_>>(), VOTERS.iter().zip(&fixture.urls));
+        quorate_testkit::candidate::eventually(words, || {
+            let text = String::from_utf8(command.output().unwrap().stdout).unwrap();
+            text.contains("reduced: replicas and no witnesses at b, so") && !text.contains("safest")
+        });
+    }
+}
+
+#[test]
 fn status_reports_new_voters_without_writing() {
     let fixture = ThreeVoters::new();
     let (text, code) = fixture.status_text();

@@ -38,7 +38,7 @@ pub(super) fn table(check: &CheckReport, colour_mode: ColourMode) -> String {
     if !check.seen.is_empty() {
         write_field("seen", &check.seen.iter().map(seen).collect::<Vec<_>>().join("; "), TextStyle::None);
     }
-    crate::cli::status::trust::line(report.trust_servers, *voters, &mut write_field);
+    crate::cli::status::trust::line(report, &mut write_field);
 
     text.push('\n');
     let rows = check.voter.iter().map(|voter| (voter_style(voter, &check.findings), row(voter)));

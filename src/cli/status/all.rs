@@ -77,7 +77,7 @@ fn summary_fields(listing: &Listing, key_prefix: &str, colour_mode: ColourMode) 
     let voters = &listing.voters;
     write_field("voters", &table::voter_summary(voters), table::voter_summary_style(voters));
     change::line(voters, &mut write_field);
-    trust::line(voters.trust_servers, voters.voters, &mut write_field);
+    trust::line(voters, &mut write_field);
 
     text
 }

@@ -43,7 +43,9 @@ pub(super) fn table(set: &SetReport, colour_mode: ColourMode) -> String {
         write_field("shared", &warning, TextStyle::Warn);
     }
     candidates::revision_lines(&set.candidates, &set.absent_revisions, &mut write_field);
-    trust::line(set.trust_servers, set.elections.first().map_or(0, |first| first.voters), &mut write_field);
+    if let Some(first) = set.elections.first() {
+        trust::line(first, &mut write_field);
+    }
 
     let rows = set.leaders.iter().map(|share| {
         let names: Vec<_> = share.elections.iter().map(String::as_str).collect();

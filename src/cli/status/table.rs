@@ -66,7 +66,7 @@ pub(super) fn table(report: &Report, wall_us: u64, colour_mode: ColourMode) -> S
         );
     }
     change::line(report, &mut write_field);
-    super::trust::line(report.trust_servers, report.voters, &mut write_field);
+    super::trust::line(report, &mut write_field);
 
     text.push('\n');
     text.push_str(

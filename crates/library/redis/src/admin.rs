@@ -212,6 +212,19 @@ impl Admin<'_> {
         })
     }
 
+    /// Whether replicas are attached to the server.
+    ///
+    /// # Errors
+    ///
+    /// If the server does not respond, or refuses `INFO`.
+    pub async fn has_replicas(self) -> Result<bool, VoterError> {
+        let info = self
+            .voter
+            .with_connection(self.timeout, async |connection| connection.info(&["replication"]).await)
+            .await?;
+        Ok(info.lines().any(|line| line.strip_prefix("connected_slaves:").is_some_and(|count| count != "0")))
+    }
+
     /// The server's other databases that may use the key prefix. A non-empty database that cannot be read is
     /// included.
     async fn other_databases(self) -> Vec<u32> {

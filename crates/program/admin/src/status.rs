@@ -43,9 +43,18 @@ pub struct Status {
 }
 
 impl Status {
-    /// Polls the voters, and then their Sentinels and nodes.
+    /// Polls the voters, and then asks for their Sentinels, nodes and replicas.
     pub async fn read(poller: &ElectionPoller<'_>) -> Self {
-        Self { elections: poller.poll_with_last_failure().await, groups: poller.groups().await }
+        let mut elections = poller.poll_with_last_failure().await;
+        let groups = poller.voters.group_reports().await;
+        let first = match &mut elections {
+            StatusReport::One(report) => Some(&mut **report),
+            StatusReport::Several(set) => set.elections.first_mut(),
+        };
+        if let Some(report) = first {
+            report.unwitnessed_primaries = poller.voters.unwitnessed_primaries(report, &groups).await;
+        }
+        Self { elections, groups }
     }
 
     /// The election that was probably meant, if the configured election has neither a holder, nor candidates,

@@ -14,6 +14,7 @@ use quorate_runtime::{ScopedVoter, ask_all};
 use quorate_steering::NoteStore;
 
 use crate::status::bundled::dead_node_remedy;
+use crate::status::groups::{GroupReport, has_witnesses};
 use crate::status::report::Report;
 use crate::status::voter::PollResult;
 
@@ -146,6 +147,22 @@ impl VoterClients {
             Some((voter.name().to_owned(), voter.survey_group(self.timeout).await?))
         }));
         surveys.await.into_iter().flatten().collect()
+    }
+
+    /// The report of each voter's Sentinels or cluster nodes, from [`Self::groups`].
+    pub(crate) async fn group_reports(&self) -> Vec<GroupReport> {
+        self.groups().await.iter().map(|(voter, survey)| GroupReport::new(voter, survey)).collect()
+    }
+
+    /// The voters that have replicas and no witnesses. Asks only those that have answered the poll of `report`,
+    /// so that a silent voter costs no second timeout.
+    pub(crate) async fn unwitnessed_primaries(&self, report: &Report, groups: &[GroupReport]) -> Vec<String> {
+        let responses = self.send_request(async |voter, scope| {
+            let index = scope.lists().index_of(voter.name())?;
+            (report.answering.contains(index) && !has_witnesses(groups, voter.name())).then_some(())?;
+            Some(voter.admin(scope, self.timeout).has_replicas().await)
+        });
+        responses.await.into_iter().filter(|one| matches!(one.result, Ok(true))).map(|one| one.name).collect()
     }
 
     /// Polls all voters about the election, and connects first if need be. The poll requests no lease and

@@ -10,7 +10,7 @@ use super::finding::{Finding, Findings, Severity, Topic};
 use super::{change, election, server};
 use crate::format_1;
 use crate::status::change::ChangeRole;
-use crate::status::groups::GroupReport;
+use crate::status::groups::{GroupReport, has_witnesses};
 use crate::status::report::{LeaderReport, Report, State};
 use crate::status::voter::VoterCondition;
 
@@ -115,7 +115,7 @@ impl CheckReport {
     ) -> Self {
         let LoadedConfig { config, file: _, warnings, has_password_in_argv: _ } = loaded;
         let polls: Vec<_> = voters.iter().map(|voter| voter.poll.clone()).collect();
-        let report = Report::new(&config.election, &polls);
+        let mut report = Report::new(&config.election, &polls);
 
         let mut findings = Vec::new();
         for warning in warnings {
@@ -156,6 +156,17 @@ impl CheckReport {
         // The worst first. The sort is stable, so equally bad findings keep their order.
         findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
         let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();
+        let groups: Vec<_> = voters
+            .iter()
+            .filter_map(|voter| Some(GroupReport::new(&voter.name, voter.group.as_ref()?)))
+            .collect();
+        report.unwitnessed_primaries = asked
+            .iter()
+            .filter(|voter| {
+                voter.info_number("connected_slaves") > Some(0) && !has_witnesses(&groups, &voter.name)
+            })
+            .map(|voter| voter.name.clone())
+            .collect();
 
         Self {
             election: config.named_election().map(str::to_owned),
@@ -175,10 +186,7 @@ impl CheckReport {
                 .zip(&report.voter)
                 .map(|(voter, polled)| voter_facts(voter, polled))
                 .collect(),
-            groups: voters
-                .iter()
-                .filter_map(|voter| Some(GroupReport::new(&voter.name, voter.group.as_ref()?)))
-                .collect(),
+            groups,
             findings,
             report,
         }

@@ -29,10 +29,12 @@ impl Listing {
         // Describe the voters by polling an election that has a leader, if there is one. A new voter can vote
         // in such an election sooner than in a leaderless one, so the first poll may understate how many
         // voters work.
-        let voters = match elections.iter().find(|election| election.leader.is_some()) {
+        let mut voters = match elections.iter().find(|election| election.leader.is_some()) {
             Some(led) => Report::new(&led.election, &client.voters.for_election(&led.election).poll().await),
             None => first,
         };
+        let groups = client.voters.group_reports().await;
+        voters.unwitnessed_primaries = client.voters.unwitnessed_primaries(&voters, &groups).await;
         Self::new(voters, &inventory, elections, locks)
     }
 }

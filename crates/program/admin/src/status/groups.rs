@@ -43,6 +43,11 @@ pub(crate) fn agrees_on_primary(survey: &GroupSurvey, answer: &MemberInfo) -> bo
         .is_ok_and(|verdict| verdict.witness_report.primary == answer.witness_report.primary)
 }
 
+/// Whether witnesses confirm the primary of this voter.
+pub(crate) fn has_witnesses(groups: &[GroupReport], voter: &str) -> bool {
+    groups.iter().any(|group| group.voter == voter && group.has_witnesses)
+}
+
 impl GroupReport {
     pub(crate) fn new(voter: &str, survey: &GroupSurvey) -> Self {
         let members = survey.responses.iter().map(|(address, answer)| MemberReport {

@@ -13,14 +13,13 @@ use quorate_steering::{
 use serde::Serialize;
 
 use super::candidate::{CandidateReport, absent_revisions};
-use super::groups::GroupReport;
 use super::report::{LeaderReport, Report};
 use crate::voters::VoterClients;
 
 /// Polls the configured elections at the configured voters.
 pub struct ElectionPoller<'a> {
     config: &'a Config,
-    voters: VoterClients,
+    pub(super) voters: VoterClients,
 }
 
 /// The state of the configured elections.
@@ -80,11 +79,6 @@ impl<'a> ElectionPoller<'a> {
     #[must_use]
     pub fn new(config: &'a Config) -> Self {
         Self { config, voters: VoterClients::new(config) }
-    }
-
-    /// Queries the voters' Sentinels and cluster nodes. Call this after [`Self::poll`].
-    pub(super) async fn groups(&self) -> Vec<GroupReport> {
-        self.voters.groups().await.iter().map(|(voter, survey)| GroupReport::new(voter, survey)).collect()
     }
 
     /// Polls only the first configured election, to learn the state of the voters.

@@ -141,6 +141,9 @@ pub struct Report {
     /// The `trustServers` mode that the poll used.
     #[serde(serialize_with = "super::serialize_trust")]
     pub trust_servers: TrustServers,
+    /// The voters that have replicas and no witnesses. A poll does not show them, so its caller adds them.
+    #[serde(skip)]
+    pub unwitnessed_primaries: Vec<String>,
     /// How many servers responded as voters of this election.
     pub voters_answering: usize,
     /// How many voters have the lease key of the present or last holder.
@@ -244,6 +247,7 @@ impl Report {
             answering,
             members,
             trust_servers: polls.first().map(|poll| poll.trust).unwrap_or_default(),
+            unwitnessed_primaries: Vec::new(),
             voters_answering: answering.len(),
             voters_held: held.len(),
             margin: FailureTolerance {
