@@ -154,6 +154,30 @@ fn start_worker(machine: &Machine, flags: &str) -> RunningCommand {
     machine.start(&mut machine.shell(&format!("exec quorate exec {flags} -- worker")))
 }
 
+#[test]
+#[ignore = "slow"]
+fn short_way_leads_from_one_voter_to_three() {
+    on_isolated_host(|| {
+        let machine = set_up();
+        let three_voters = fs::read_to_string("/etc/quorate/quorate.yaml").unwrap();
+        fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
+        let mut worker = start_worker(&machine, ONE_VOTER);
+        worker.wait_until("the worker runs", |log| log.contains("command started"));
+        worker.stop();
+
+        fs::write("/etc/quorate/new.yaml", three_voters).unwrap();
+        let advice =
+            combined_output(&machine, "quorate status --config /etc/quorate/new.yaml --election billing");
+        assert!(advice.contains("run `quorate reset` with the old list"), "{advice}");
+        let reset =
+            blocks("operate/redis.md", "sh").into_iter().find(|block| block.contains("quorate reset"));
+        stdout_of(&mut machine.shell(&format!("{} {ONE_VOTER}", reset.unwrap().trim_end())));
+        fs::rename("/etc/quorate/new.yaml", "/etc/quorate/quorate.yaml").unwrap();
+        let mut worker = start_worker(&machine, "--election billing");
+        worker.wait_until("the worker runs again", |log| log.contains("command started"));
+    });
+}
+
 /// Follows the five steps next to an application. Returns the leader, and the application's only connection.
 fn change_from_one_voter_to_three(machine: &Machine) -> (RunningCommand, redis::Connection) {
     let mut application = redis::Client::open("redis://:SECRET@127.0.1.1").unwrap().get_connection().unwrap();

@@ -49,8 +49,9 @@ impl VoterError {
             // Do not advise adopting the stored settings. A misconfigured client may have written them, and
             // following it would split the voters into separate elections.
             format!(
-                "a client has used this server alone. If this list is new and replaces that one voter, keep the name {name} \
-                 for this server, and give it as formerVoters, too (docs/operate/redis.md#change-the-list-of-voters). If the \
+                "a client has used this server alone. If this list is new and replaces that one voter, stop all its clients \
+                 for good, and run `quorate reset` with the old list. To keep them running, keep the name {name} for this server, \
+                 and give it as formerVoters, too (docs/operate/redis.md#change-the-list-of-voters). If the \
                  client's elections are other ones, give this list its own key prefix. If the client is a mistake, stop it \
                  and delete Quorate's data at this voter (docs/operate/redis.md#delete-quorates-data)"
             )

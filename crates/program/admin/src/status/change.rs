@@ -82,7 +82,8 @@ pub(crate) fn remedy_for_other_list(poll: &PollResult) -> Option<String> {
         ),
         None if is_misnamed_single_voter(poll) => return None,
         None => format!(
-            "to change the voters while candidates run, give {theirs} as `formerVoters` and run `quorate change-voters`"
+            "to change the voters, stop all clients for good, and run `quorate reset` with {theirs}. To keep them running, \
+             give {theirs} as `formerVoters` and run `quorate change-voters`"
         ),
     })
 }
