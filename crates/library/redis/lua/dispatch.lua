@@ -20,7 +20,7 @@ local is_ours = not voter.is_lost and memory[':format'] == voter.STORED_FORMAT a
   and memory[':voter'] == voter.OUR_VOTER and (not voter.PRIMARY or memory[':primary'])
 
 local function new_fast_handler(kind)
-  return is_ours and kind ~= 'raise' and include('fast_path/' .. kind, voter)
+  return is_ours and kind ~= 'raise' and kind ~= 'reserve' and include('fast_path/' .. kind, voter)
 end
 
 -- Handles the requests in order. An error in one request does not stop the others.

@@ -7,7 +7,7 @@
 --   group                        the field of the election's group
 --   seen_instance, seen_version  the high-water mark, or ''
 --   sent                         the caller's clocks, or ''
---   the kind's own arguments     as its function in operations.lua names them
+--   the kind's own arguments     as its function in operations.lua or reservations.lua names them
 -- `=` as `seen_instance` or as the instance of a grant stands for the last `seen_instance` before it.
 --
 -- Adds the fields of the memory that the fast path needs to `wanted`. The rules fetch the other fields.
@@ -20,7 +20,7 @@ local arguments = ARGV
 local FIRST_REQUEST = 5
 -- How far an argument is from the kind.
 local ELECTION, GROUP, SEEN_INSTANCE, GRANT_INSTANCE = 1, 2, 3, 10
-local LAST = {observe = 7, grant = 13, confirm = 8, release = 7, join = 12, raise = 7}
+local LAST = {observe = 7, grant = 13, confirm = 8, release = 7, join = 12, raise = 7, reserve = 11}
 
 -- By the number of a request: where it begins, and the fields of its election. A table with room for the first need not grow.
 local places, record_fields, marks_fields = {false}, {false}, {false}

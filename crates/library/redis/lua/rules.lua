@@ -12,7 +12,8 @@ local clearing = include('clearing', voter, numbers, fields, records, marking)
 local sharding = include('sharding', voter, fields)
 local renaming = include('renaming', voter, numbers, fields, binding, clearing, sharding)
 local format_1 = include('format_1', voter, numbers, fields, binding, records)
-local operations = include('operations', voter, numbers, fields, binding, records, marking, clearing)
+local reservations = include('reservations', voter)
+local operations = include('operations', voter, numbers, fields, binding, records, marking, clearing, reservations)
 
 local function answer(kind, old_key, lease_key, record_field, marks_field, group, seen_instance, seen_version, sent, ...)
   local request = {election = string.sub(record_field, 2), group = group, old_key = old_key, lease_key = lease_key,
@@ -21,7 +22,7 @@ local function answer(kind, old_key, lease_key, record_field, marks_field, group
   if kind == 'observe' then
     proposal, options = ...
   end
-  local is_read_only = proposal == ''
+  local is_read_only = proposal == '' or kind == 'reserve'
   fields.fetch(marks_field or '~' .. request.election, group, ':floor')
   if kind == 'observe' and not is_read_only and (memory[':voter'] or voter.OUR_VOTER) ~= voter.OUR_VOTER
     and renaming.takes_name(proposal, options) then
@@ -50,7 +51,9 @@ local function answer(kind, old_key, lease_key, record_field, marks_field, group
   end
   local record = is_read_only and old and old.counts and old
   if request.is_lost and not record then
-    if kind ~= 'observe' or is_read_only then
+    if kind == 'reserve' then
+      return reservations.reserve(request, nil, nil, ...)
+    elseif kind ~= 'observe' or is_read_only then
       return 'amnesia'
     end
     binding.begin_memory(proposal)

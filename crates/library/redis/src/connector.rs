@@ -14,7 +14,7 @@ use super::login::{Authenticator, PushHandler};
 use super::settings::Address;
 use super::transport::Dialer;
 use super::voter_connection::VoterConnection;
-use super::{VoterSettings, lock};
+use super::{Secret, VoterSettings, lock};
 
 pub(super) enum ServerKind {
     Standalone,
@@ -35,6 +35,10 @@ impl ServerKind {
             Self::DiscoveredPrimary(members) if members.key_prefix.is_some() => "cluster",
             Self::DiscoveredPrimary(_) | Self::Standalone => "standalone",
         }
+    }
+
+    fn votes(&self) -> bool {
+        matches!(self, Self::Standalone | Self::DiscoveredPrimary(_))
     }
 
     pub(super) fn members(&self) -> Option<&Arc<PrimaryLocator>> {
@@ -178,6 +182,18 @@ impl Connector {
         command_timeout: Duration,
         on_push: &PushHandler,
     ) -> Result<Arc<VoterConnection>, VoterError> {
+        let (connection, password) = self.log_in(address, &primary_info, command_timeout, on_push).await?;
+        self.make_ready(connection, password, primary_info).await
+    }
+
+    /// Logs in to a server of the expected kind, and selects the database. Also returns the accepted password.
+    pub(super) async fn log_in(
+        &self,
+        address: &Address,
+        primary_info: &PrimaryInfo,
+        command_timeout: Duration,
+        on_push: &PushHandler,
+    ) -> Result<(VoterConnection, Option<Secret>), VoterError> {
         let (mut connection, password) = self
             .authenticator
             .log_in(&self.settings, &self.dialer, address, command_timeout, on_push)
@@ -205,14 +221,25 @@ impl Connector {
             .with_remedy(remedy));
         }
 
-        if matches!(self.kind, ServerKind::Standalone | ServerKind::DiscoveredPrimary(_)) {
+        if self.kind.votes() {
             connection.select(&self.settings.endpoint).await?;
             self.dialer.record_connect_progress();
+        }
+        Ok((connection, password))
+    }
+
+    /// Prepares a connection from [`Self::log_in`] for requests, and keeps it logged in.
+    pub(super) async fn make_ready(
+        &self,
+        mut connection: VoterConnection,
+        password: Option<Secret>,
+        primary_info: PrimaryInfo,
+    ) -> Result<Arc<VoterConnection>, VoterError> {
+        if self.kind.votes() {
             connection.prepare_for_voting(primary_info).await?;
         }
-
         let connection = Arc::new(connection);
-        self.authenticator.keep_logged_in(&self.settings, &connection, password, command_timeout);
+        self.authenticator.keep_logged_in(&self.settings, &connection, password, connection.command_timeout);
         Ok(connection)
     }
 

@@ -237,6 +237,11 @@ pub(super) fn parse_response(
     Ok(response.into())
 }
 
+/// Whether a response says that the server has granted or renewed a lease.
+pub(super) fn extends_lease(response: &str) -> bool {
+    response.starts_with("granted\t") || response.starts_with("confirmed\t")
+}
+
 /// Splits a response at tabs, without allocating.
 fn split_fields<'a, 'text>(text: &'text str, fields: &'a mut [&'text str; MAX_FIELDS]) -> &'a [&'text str] {
     if text.is_empty() {

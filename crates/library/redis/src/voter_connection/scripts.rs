@@ -44,7 +44,8 @@ macro_rules! script {
 pub(super) static OPERATIONS: LazyLock<Script> = script!(
     "dispatch", includes "prelude", "requests",
     "fast_path/observe", "fast_path/confirm", "fast_path/grant", "fast_path/release", "fast_path/join",
-    "rules", "numbers", "fields", "binding", "records", "marks", "clearing", "sharding", "renaming", "format_1", "operations"
+    "rules", "numbers", "fields", "binding", "records", "marks", "clearing", "sharding", "renaming", "format_1",
+    "reservations", "operations"
 );
 pub(crate) static SURVEY: LazyLock<Script> = script!("survey", includes "admin", "format_1");
 pub(crate) static REMOVE: LazyLock<Script> = script!("remove", includes "admin", "format_1");
