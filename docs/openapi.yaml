@@ -607,6 +607,7 @@ components:
               validityRemainingMs: { $ref: "#/components/schemas/Milliseconds" }
               leader: { $ref: "#/components/schemas/Leader" }
               leaderUnknown: { type: boolean }
+              reserved: { type: boolean, description: "Present and true if the name is held on the former server of a voter's address." }
               work: { $ref: "#/components/schemas/Work" }
         candidates: { $ref: "#/components/schemas/Candidates" }
         absentRevisions: { $ref: "#/components/schemas/AbsentRevisions" }
@@ -673,6 +674,7 @@ components:
           required: [ttlMs]
           properties:
             ttlMs: { type: [integer, "null"], description: Null if it never expires. }
+        reserved: { type: boolean, description: "Present and true if the name is held on the former server of this voter's address." }
         error: { type: [string, "null"], description: Why it does not respond. }
 
     Transition:

@@ -21,6 +21,9 @@ pub fn to_exception(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
             let (identity, term, renewed_ago) = holder_fields(holder.map(|holder| *holder));
             exception(py, "TakenError", (lock, identity, term, renewed_ago, retry_in))
         }
+        Error::Reserved { lock } => {
+            exception(py, "TakenError", (lock, py.None(), py.None(), py.None(), retry_in, 1, true))
+        }
         Error::AllLocked { lock, holders } => {
             let limit = holders.len();
             let (identity, term, renewed_ago) = holder_fields(holders.into_iter().flatten().next());

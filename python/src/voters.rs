@@ -120,8 +120,8 @@ impl Voters {
             };
             match holders {
                 Ok(holders) => holders.into_iter().enumerate().filter_map(fields).collect(),
-                // The holder is another kind of Redis lock, which has no identity or term.
-                Err(Error::Locked { .. }) => vec![(None, None, &name, 0)],
+                // The holder is another kind of Redis lock, or is on a former server, so no identity or term is known.
+                Err(Error::Locked { .. } | Error::Reserved { .. }) => vec![(None, None, &name, 0)],
                 Err(error) => return Err(errors::to_exception(py, error)),
             }
             .into_py_any(py)

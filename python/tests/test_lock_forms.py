@@ -132,6 +132,15 @@ def test_holder_query_handles_new_client_foreign_lock_and_outage(one_server: Ser
         quorate.Voters(f"redis://127.0.0.1:{free_port()}").lock("first call").locked()
 
 
+def test_reserved_name_is_taken_on_the_former_server(one_server: Servers) -> None:
+    one_server[0].client.set("quorate:{reserved}:lease", "held at 17 by quorate:ab", ex=60)
+    lock = one_server.voters().lock("reserved", wait=0)
+    assert lock.locked()
+    with pytest.raises(quorate.TakenError, match="held on the former server") as taken, lock:
+        pass
+    assert taken.value.reserved
+
+
 def test_lock_all_does_not_deadlock_in_any_order(voters: quorate.Voters) -> None:
     balances = {"left": 0, "right": 0}
 

@@ -255,6 +255,7 @@ def test_native_logs_reach_python_logging(one_server: Servers, caplog: pytest.Lo
 def test_errors_and_voters_can_be_pickled(one_server: Servers) -> None:
     errors = [
         quorate.TakenError("a", "b", 3),
+        quorate.TakenError("a", reserved=True),
         quorate.TakenError("a", "b", 3, 0.5, 9.5),
         quorate.VotersMissingError("a", {"b": "c"}),
         quorate.VotersStartedError("a"),

@@ -7,7 +7,7 @@ use clap::Args;
 use quorate_admin::pause::{self, PauseError, PauseEvent, PauseOptions, PauseReport};
 use quorate_admin::wording::{abbreviate_names, join_names, leader_with_term};
 use quorate_config::{Config, LoadedConfig, duration};
-use quorate_runtime::{Leader, printable};
+use quorate_runtime::{HELD_ON_FORMER_SERVER, Leader, printable};
 
 use super::flags::{ConfigFlags, election_name, hide_candidate_flags};
 use super::output::OutputFormat;
@@ -219,6 +219,11 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
             "these voters store nothing for this key prefix; do the candidates have the same voters and keyPrefix?",
         ),
         PauseEvent::VoterWriteFailed(failure) => output::print_error(&failure.to_string()),
+        PauseEvent::Reserved => {
+            output::print_error(&format!(
+                "the leader does not see the pause: the name is {HELD_ON_FORMER_SERVER}"
+            ));
+        }
         PauseEvent::Waiting => {
             output::print_error(
                 "waiting for all candidates to see the pause and for the work to stop, or for a crashed leader's lease to expire",
@@ -238,6 +243,7 @@ fn exit_code(error: &PauseError) -> Exit {
         PauseError::NoQuorum(_) | PauseError::LeaderUnknown => Exit::NoQuorum,
         PauseError::VacancyUnproven
         | PauseError::ListingForbidden
+        | PauseError::Reserved(_)
         | PauseError::Expired { .. }
         | PauseError::Resumed { .. }
         | PauseError::AlreadyEnded

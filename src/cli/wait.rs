@@ -194,6 +194,7 @@ fn describe_election_state(report: &Report) -> String {
             format!("{} leads term {}", leader.identity.as_deref().unwrap_or("unknown"), leader.term)
         }
         None if !report.has_quorum() => "no quorum of voters answers".to_owned(),
+        None if report.is_reserved() => format!("the name is {}", quorate_runtime::HELD_ON_FORMER_SERVER),
         None => report.pause.as_ref().map_or_else(
             || "nobody leads".to_owned(),
             |pause| format!("the election is {}", pause.sentence()),

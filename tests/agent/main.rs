@@ -22,6 +22,7 @@ mod promises;
 mod recovery;
 mod redlock_compat;
 mod redlock_failures;
+mod reserved;
 mod resign;
 mod run;
 mod sets;

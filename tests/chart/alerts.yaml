@@ -189,6 +189,23 @@ tests:
               description: So many voters of n/l run on one node that its loss would end the quorum.
               runbook: docs/reference/alerts.md#quoratevoterssharenode
 
+  - name: a name stays reserved, and another only until its holder follows
+    interval: 1m
+    input_series:
+      - {series: 'quorate_set_reserved{namespace="n",election="l",pod="a"}', values: '0x11'}
+      - {series: 'quorate_set_reserved{namespace="n",election="l",pod="b"}', values: '0 1x10'}
+      - {series: 'quorate_set_reserved{namespace="m",election="l",pod="b"}', values: '0 1x2 0x7'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: QuorateNameReserved}
+      - eval_time: 6m
+        alertname: QuorateNameReserved
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: n, election: l}
+            exp_annotations:
+              summary: A leader still uses the former server of a voter's address.
+              description: n/l is held on the former server of a voter's address. Stopping that server ends this.
+              runbook: docs/reference/alerts.md#quoratenamereserved
+
   - name: one voter alone never has a margin, and no alert for it
     interval: 15s
     input_series:

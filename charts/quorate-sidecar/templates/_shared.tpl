@@ -930,6 +930,7 @@ removes an annotation that only a failed upgrade has set. */}}
 - {name: NoStandby}
 - {name: NoStandbyCluster}
 - {name: CandidateInert}
+- {name: NameReserved}
 - {name: GateFailing}
 - {name: EpochReset, threshold: 1, window: 30m}
 - {name: VoterChangeUnfinished}
@@ -1099,6 +1100,20 @@ removes an annotation that only a failed upgrade has set. */}}
       {{`{{ $labels.pod }}`}} of {{ .election }} stays inert ({{`{{ $labels.reason }}`}}). If the
       others end, nobody takes over.
     runbook: docs/reference/alerts.md#quoratecandidateinert
+{{- end }}
+
+{{- define "quorate-sidecar.rules.NameReserved" }}
+- alert: QuorateNameReserved
+  expr: |-
+    max by ({{ .by }}) (quorate_set_reserved{{ .pods }}) > 0
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: A leader still uses the former server of a voter's address.
+    description: >-
+      {{ .election }} is held on the former server of a voter's address. Stopping that server
+      ends this.
+    runbook: docs/reference/alerts.md#quoratenamereserved
 {{- end }}
 
 {{- define "quorate-sidecar.rules.GateFailing" }}

@@ -431,6 +431,18 @@ groups:
             others end, nobody takes over.
           runbook: docs/reference/alerts.md#quoratecandidateinert
 
+      - alert: QuorateNameReserved
+        expr: |-
+          max by (job, namespace, election) (quorate_set_reserved{job=~"quorate(-sets)?"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A leader still uses the former server of a voter's address.
+          description: >-
+            {{ $labels.namespace }}/{{ $labels.election }} is held on the former server of a voter's address. Stopping that server
+            ends this.
+          runbook: docs/reference/alerts.md#quoratenamereserved
+
       - alert: QuorateGateFailing
         expr: |-
           max by (job, namespace, pod, election, gate) (quorate_gate_failing{job=~"quorate(-sets)?"}) == 1

@@ -115,6 +115,8 @@ class TakenError(NotAcquiredError):
         renewed_ago: The seconds since the holder's last renewal, or `None` if the servers do not
             know.
         limit: The number of slots.
+        reserved: True if the name is held on the former server of a voter's address. The holder is
+            then unknown.
     """
 
     def __init__(
@@ -125,20 +127,26 @@ class TakenError(NotAcquiredError):
         renewed_ago: float | None = None,
         retry_in: float | None = None,
         limit: int = 1,
+        reserved: bool = False,
     ) -> None:
         held = f"{_quoted(name)} is held" if limit == 1 else f"all {limit} slots of {_quoted(name)} are held, the first"
         unseen = "an earlier waiter, or by another kind of Redis lock"
         who = unseen if term is None else f"{holder or 'an unnamed holder'} (term {term})"
         renewed = "" if renewed_ago is None else f", last renewed {_seconds(renewed_ago)} ago"
         retry = "" if retry_in is None else f". Unless it is renewed, a retry can succeed in {_seconds(retry_in)}"
-        super().__init__(name, f"{held} by {who}{renewed}: wait longer, or let the holder do the work{retry}", retry_in)
+        text = f"{held} by {who}{renewed}: wait longer, or let the holder do the work{retry}"
+        if reserved:
+            text = f"{held} on the former server of a voter's address; stopping that server ends this"
+        super().__init__(name, text, retry_in)
         self.limit = limit
+        self.reserved = reserved
         self.holder = holder
         self.term = term
         self.renewed_ago = renewed_ago
 
     def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (self.name, self.holder, self.term, self.renewed_ago, self.retry_in, self.limit)
+        arguments = (self.name, self.holder, self.term, self.renewed_ago, self.retry_in, self.limit, self.reserved)
+        return type(self), arguments
 
 
 class DeadlockError(TakenError, StillHeldError):  # type: ignore[misc]  # its term may be None
@@ -166,6 +174,7 @@ class DeadlockError(TakenError, StillHeldError):  # type: ignore[misc]  # its te
         self.name, self.holder, self.term, self.blocks_event_loop = name, holder, term, blocks_event_loop
         self.renewed_ago = self.retry_in = None
         self.limit = 1
+        self.reserved = False
 
     def __reduce__(self) -> tuple[object, ...]:
         return type(self), (self.name, self.holder, self.term, self.blocks_event_loop)

@@ -108,6 +108,7 @@ fn leader_cell(election: &ElectionSummary) -> String {
     let word = match election.state {
         State::Leading => identity.unwrap_or("(without a name)"),
         State::Unclear => "(unclear)",
+        State::Reserved => "(reserved)",
         State::Electing => "(electing)",
         State::Expired => "(expired)",
         State::Released | State::Vacant => "(none)",

@@ -7,6 +7,7 @@ use quorate_admin::status::{
     LeaderReport, Report, State, StoredDataReport, VoterCondition, VoterReport, format_quorum,
 };
 use quorate_proto::TrustServers;
+use quorate_runtime::HELD_ON_FORMER_SERVER;
 
 use super::{candidates, change};
 use crate::cli::style::{ColourMode, TextStyle};
@@ -122,6 +123,7 @@ pub(in crate::cli) fn leader_summary(report: &Report) -> String {
             "unclear: {held} of {voters} voters visibly hold {}, term {last_term}, and the unreadable voters may hold it, too",
             last()
         ),
+        State::Reserved => format!("unknown: the name is {HELD_ON_FORMER_SERVER}"),
         State::Electing => {
             format!(
                 "none: {held} of {voters} voters hold {}, fewer than {quorum}; an election may be under way",
@@ -214,6 +216,7 @@ fn row(voter: &VoterReport) -> [String; 9] {
         if voter.holds_leader { "yes" } else { "-" }.to_owned(),
         match voter.foreign_key {
             Some(_) => "foreign".to_owned(),
+            None if voter.reserved => "reserved".to_owned(),
             None => or_dash(voter.lease_remaining_ms.map(format_seconds)),
         },
         or_dash(if voter.has_record {

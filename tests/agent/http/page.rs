@@ -38,6 +38,18 @@ fn crash(agent: Agent) -> TcpSocket {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn page_explains_reserved_name() {
+    let voters = Voters::warmed_up(1, TTL);
+    crate::reserved::reserve(&voters, "orders");
+    let candidate = Launch::new("one", voters.urls(), TTL).start();
+    let mut page = open(&candidate);
+    page.wait_for_text("Held on the former server of a voter's address. Stopping that server ends this.");
+    let text = page.text();
+    assert!(!text.contains("another client") && !text.contains("Nobody leads"), "{text}");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn page_shows_leader_and_voters_and_follows_handover() {
     let voters = Voters::warmed_up(3, TTL);
     let one = Launch::new("one", voters.urls(), TTL).start();

@@ -87,6 +87,20 @@
     runbook: docs/reference/alerts.md#quoratecandidateinert
 {{- end }}
 
+{{- define "quorate.rules.NameReserved" }}
+- alert: QuorateNameReserved
+  expr: |-
+    max by ({{ .by }}) (quorate_set_reserved{{ .pods }}) > 0
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: A leader still uses the former server of a voter's address.
+    description: >-
+      {{ .election }} is held on the former server of a voter's address. Stopping that server
+      ends this.
+    runbook: docs/reference/alerts.md#quoratenamereserved
+{{- end }}
+
 {{- define "quorate.rules.GateFailing" }}
 - alert: QuorateGateFailing
   expr: |-

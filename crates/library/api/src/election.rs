@@ -125,7 +125,7 @@ impl Election {
     ///
     /// # Errors
     ///
-    /// Once `limit` has passed, the reason why this candidate does not lead: [`Error::Locked`],
+    /// Once `limit` has passed, the reason why this candidate does not lead: [`Error::Locked`], [`Error::Reserved`],
     /// [`Error::VotersMissing`], [`Error::VotersStarted`], [`Error::Paused`], [`Error::Undecided`] or
     /// [`Error::Overloaded`]. Before that, the errors of [`campaign`](Self::campaign).
     pub async fn campaign_within(&mut self, limit: Duration) -> Result<Leadership, Error> {
@@ -349,6 +349,8 @@ impl SharedElection {
             let blamed = silent.into_iter().filter(|voter| needs_pending || voter.error.is_some());
             let missing = blamed.map(|voter| (voter.name.clone(), cause(voter))).collect();
             Error::VotersMissing { lock, missing }
+        } else if self.handle.leader(now.at).is_none() && self.handle.is_reserved(now.at) {
+            Error::Reserved { lock }
         } else if holder.is_some() || self.handle.is_taken() {
             Error::Locked { lock, holder }
         } else if !self.handle.has_eligible_quorum() {

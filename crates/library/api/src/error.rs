@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_proto::{TRUST_REMEDY, TrustServers};
 use quorate_redis::InvalidText;
-use quorate_runtime::{ElectionError, Leader, seconds};
+use quorate_runtime::{ElectionError, HELD_ON_FORMER_SERVER, Leader, seconds};
 
 /// Why a call could not create or acquire [`Voters`](crate::Voters), [`Election`](crate::Election),
 /// [`Leadership`](crate::Leadership) or [`Lock`](crate::Lock).
@@ -87,6 +87,13 @@ pub enum Error {
         /// holder is another kind of Redis lock, if the lock is passing to an earlier waiter, or if too few
         /// voters have shown the holder yet.
         holder: Option<Box<Leader>>,
+    },
+    /// The address of a voter has moved to another server, and a holder on the former server has reserved the
+    /// name on the new one. The reservation may outlast that holder's lease by a TTL.
+    #[error("{lock} is {HELD_ON_FORMER_SERVER}")]
+    Reserved {
+        /// The name of the lock or the election.
+        lock: String,
     },
     /// Other holders have all slots of a lock with a [`limit`](crate::LockBuilder::limit) above 1.
     #[error("all {} slots of {lock} are locked, by {}", holders.len(), describe_holders(holders))]

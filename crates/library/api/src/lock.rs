@@ -153,7 +153,7 @@ impl LockBuilder {
     ///
     /// # Errors
     ///
-    /// Once the limit of [`wait`](Self::wait) has passed: [`Error::Locked`], [`Error::AllLocked`],
+    /// Once the limit of [`wait`](Self::wait) has passed: [`Error::Locked`], [`Error::AllLocked`], [`Error::Reserved`],
     /// [`Error::VotersMissing`], [`Error::VotersStarted`], [`Error::Undecided`] or [`Error::Overloaded`]. At
     /// once: [`Error::Overloaded`] with 250,000 open requests, or 100,000 for this name; [`Error::Setting`],
     /// [`Error::NoRuntime`], [`Error::OtherVoters`], [`Error::OtherFormat`], [`Error::OtherTrustServers`].

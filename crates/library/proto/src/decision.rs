@@ -194,7 +194,7 @@ impl fmt::Display for VoterEligibility {
             ("failing", unreachable),
             ("same server as another", duplicate),
             ("new or lost their data", joining),
-            ("locked by a foreign client", foreign),
+            ("locked or reserved by another client", foreign),
             ("still held", held),
         ];
         write!(f, "eligible {eligible}")?;

@@ -73,7 +73,9 @@ local function election(index)
     error(lease.err)
   end
   local is_ours = type(lease) == 'string' and string.find(lease, '^quorate2?:')
-  return record, record_stamp, not lease and 'free' or is_ours and 'ours' or 'foreign'
+  -- As in records.lua.
+  local is_reserved = type(lease) == 'string' and string.find(lease, '^held at %d+ by ') and redis.call('PTTL', KEYS[index + 1]) >= 0
+  return record, record_stamp, not lease and 'free' or is_ours and 'ours' or is_reserved and 'reserved' or 'foreign'
 end
 
 return {memory = memory, memory_stamp = memory_stamp, memory_run = memory_run, stamp = stamp, run = run, election = election}

@@ -23,6 +23,10 @@ pub use self::survey::{Fingerprint, Survey, SurveyedKey, SurveyedRecord};
 /// The maximum number of elections that one script call reads or removes.
 const ELECTIONS_PER_SCRIPT: usize = 100;
 
+/// How many fields of a survey's response describe the voter, and how many follow for each election.
+const SURVEY_HEADER_FIELDS: usize = 11;
+const SURVEY_ELECTION_FIELDS: usize = 10;
+
 /// The number of Redis keys over which the history entries of election sets are spread.
 const HISTORY_BUCKETS: u8 = 64;
 
@@ -80,12 +84,12 @@ impl Admin<'_> {
             let changes_on_any_write = if is_complete { "0" } else { "1" };
             let response = self.run_admin(&SURVEY, page, &[changes_on_any_write]).await?;
             let malformed = || VoterError::new(VoterErrorKind::Malformed);
-            let (head, rest) = response.split_at_checked(11).ok_or_else(malformed)?;
+            let (head, rest) = response.split_at_checked(SURVEY_HEADER_FIELDS).ok_or_else(malformed)?;
             let survey = match &mut survey {
                 Some(survey) => survey,
                 None => survey.insert(parse_survey_header(head, is_complete).ok_or_else(malformed)?),
             };
-            for (election, fields) in page.iter().zip(rest.chunks_exact(10)) {
+            for (election, fields) in page.iter().zip(rest.chunks_exact(SURVEY_ELECTION_FIELDS)) {
                 survey.add(election, fields, *election == self.scope.election());
             }
         }
@@ -148,17 +152,51 @@ impl Admin<'_> {
     /// Scans the server's keys for the names of elections. Stops early after `limit`, or if a page fails, as
     /// it does without permission for `SCAN`.
     pub async fn scan_election_names(self, limit: Duration) -> ScannedElections {
+        // `[nr]` matches `notes` and `record`, and skips the lease keys, which may be far more numerous.
+        self.scan_names("{*}:[nr]*", election_of, limit).await
+    }
+
+    /// The names that are held on the former server of this voter's address. A reserved name may have nothing
+    /// but its lease key, so this reads the `known` names, the scope's election, and the lease keys that a scan
+    /// finds within the request timeout. The scan needs permission for `SCAN`. Writes nothing.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a request other than the scan fails.
+    pub async fn reserved_names(self, known: &[&str]) -> Result<Vec<String>, VoterError> {
+        let scanned = self.scan_names("{*}:lease", names::leased_name_of, self.timeout).await.elections;
+        let names: BTreeSet<&str> = scanned
+            .iter()
+            .map(String::as_str)
+            .chain(known.iter().copied())
+            .chain([self.scope.election()])
+            .collect();
+        let mut reserved = Vec::new();
+        for page in Vec::from_iter(names).chunks(ELECTIONS_PER_SCRIPT) {
+            let response = self.run_admin(&SURVEY, page, &["0"]).await?;
+            let elections =
+                response.get(SURVEY_HEADER_FIELDS..).unwrap_or_default().chunks_exact(SURVEY_ELECTION_FIELDS);
+            let found = page.iter().zip(elections).filter(|(_, fields)| fields[1] == "reserved");
+            reserved.extend(found.map(|(&name, _)| name.to_owned()));
+        }
+        Ok(reserved)
+    }
+
+    async fn scan_names(
+        self,
+        pattern: &str,
+        name_of: fn(&str) -> Option<String>,
+        limit: Duration,
+    ) -> ScannedElections {
         let mut elections = BTreeSet::new();
         let scanning = async {
             let mut cursor = "0".to_owned();
             loop {
-                // `[nr]` matches `notes` and `record`, and skips the lease keys, which may be far more
-                // numerous.
                 let page = self.voter.with_connection(self.timeout, async |connection| {
-                    connection.scan_keys_with_prefix(self.scope.prefix(), "{*}:[nr]*", &cursor).await
+                    connection.scan_keys_with_prefix(self.scope.prefix(), pattern, &cursor).await
                 });
                 let Ok((next, keys)) = page.await else { return false };
-                elections.extend(keys.iter().filter_map(|key| election_of(key)));
+                elections.extend(keys.iter().filter_map(|key| name_of(key)));
                 if next == "0" {
                     return true;
                 }

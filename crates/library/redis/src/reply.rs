@@ -27,6 +27,9 @@ pub struct ReplyDetails {
     /// The storage format of the voter's data, if the voter has reported a mismatch because that format is
     /// not the expected one.
     pub foreign_format: Option<String>,
+    /// Whether the lease key is a reservation: the name is held on the former server of the voter's address.
+    /// For an election's decisions, such a key is foreign.
+    pub is_reserved: bool,
     /// The server's `maxmemory_policy`. Only read-only polls (without a `proposal`) fill it in, because
     /// reading the policy costs as much as the rest of the request.
     pub eviction_policy: String,
@@ -37,6 +40,12 @@ pub struct ReplyDetails {
 }
 
 impl Reply {
+    /// Whether the reply to a poll shows a [reservation](ReplyDetails::is_reserved).
+    #[must_use]
+    pub fn is_reserved(&self) -> bool {
+        self.details.as_ref().is_some_and(|details| details.is_reserved)
+    }
+
     /// The reply for a request that this process has not sent. It has no error, because the voter is not at
     /// fault.
     #[must_use]

@@ -209,6 +209,10 @@ pub(super) fn parse_response(
             ));
         }
         ("amnesia", [], _) => VoterResponse::Amnesia,
+        ("amnesia", ["reserved"], _) => {
+            let details = Some(ReplyDetails { is_reserved: true, ..ReplyDetails::default() });
+            return Ok(ParsedResponse { details, ..VoterResponse::Amnesia.into() });
+        }
         ("observed", rest, Operation::Observe { .. }) => {
             return parse_observation(rest).ok_or_else(|| match rest.get(TTL_FIELD) {
                 Some(ttl) if !ttl.is_empty() && stored_ttl(ttl).is_none() => VoterError::with(
@@ -325,7 +329,7 @@ fn parse_observation(fields: &[&str]) -> Option<ParsedResponse> {
         key: match key {
             "free" => LeaseKey::Free,
             "holder" => LeaseKey::Holders { left: left? },
-            "foreign" => LeaseKey::Foreign { left },
+            "foreign" | "reserved" => LeaseKey::Foreign { left },
             _ => return None,
         },
         time_us: time_us.parse().ok()?,
@@ -344,6 +348,7 @@ fn parse_observation(fields: &[&str]) -> Option<ParsedResponse> {
         who: who.to_owned(),
         electorate: Some(electorate.to_owned()).filter(|text| !text.is_empty()),
         foreign_format: None,
+        is_reserved: key == "reserved",
         eviction_policy: eviction_policy.to_owned(),
         server_version: String::new(),
         node: None,

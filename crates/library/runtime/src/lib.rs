@@ -72,7 +72,10 @@ pub use randomness::SystemRandomness;
 pub use release_listener::ReleaseListener;
 pub use resigner::Resigner;
 pub use shared_node::shared_node;
-pub use status::{ForeignKey, InertReason, Pause, Phase, Role, Snapshot, Tenure, VoterStanding, VoterStatus};
+pub use status::{
+    ForeignKey, HELD_ON_FORMER_SERVER, InertReason, Pause, Phase, Role, Snapshot, Tenure, VoterStanding,
+    VoterStatus,
+};
 pub use verify::{Verification, Verifier};
 pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
 pub use waiting::{Wait, seconds};

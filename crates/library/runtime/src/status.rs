@@ -53,6 +53,10 @@ pub enum VoterStanding {
     Joining,
 }
 
+/// What a reserved name is, and the remedy. Follows "NAME is" in every message about a reservation.
+pub const HELD_ON_FORMER_SERVER: &str =
+    "held on the former server of a voter's address; stopping that server ends this";
+
 /// A lease key of a client that is not Quorate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -138,6 +142,9 @@ pub struct VoterStatus {
     pub node: Option<String>,
     /// Set if a client other than Quorate occupies the lease key at this voter.
     pub foreign_key: Option<ForeignKey>,
+    /// Whether the name is held on the former server of this voter's address, and reserved on the present one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub reserved: bool,
     /// The voter's current error, if any.
     pub error: Option<String>,
 }

@@ -16,7 +16,7 @@ use super::candidate_info::CandidateInfo;
 use super::in_flight::CompletedRequest;
 use super::metrics_sink::{MetricEvent, MetricsSink, OperationKind};
 use super::observed::VoterState;
-use super::status::ForeignKey;
+use super::status::{ForeignKey, HELD_ON_FORMER_SERVER};
 
 /// The minimum time between two logged errors of one voter, even if the voter flaps or the error changes.
 pub(super) const MIN_LOG_INTERVAL: Duration = Duration::from_secs(10);
@@ -49,6 +49,8 @@ struct VoterEntry {
     warnings: Warnings,
     /// Whether another client's key without a TTL blocks the voter, as last logged.
     is_blocked: bool,
+    /// Whether the last poll showed that the name is held on the former server of the voter's address.
+    is_reserved: bool,
     /// Whether the voter was seen to lose its data, and may not vote again yet.
     is_joining: bool,
     /// Whether the voter was reported to have lost its data, and has stored no new data since.
@@ -233,6 +235,10 @@ impl VoterHealth {
             None => {}
         }
 
+        if sent.operation == OperationKind::Observe && reply.response != VoterResponse::Silent {
+            entry.record_reservation(&self.log_source, reply.is_reserved(), reply.received);
+        }
+
         // Only read-only polls get the response `Amnesia` (the voter has no data). A candidate's poll would
         // have initialized the empty voter.
         if sent.operation == OperationKind::Observe && reply.response == VoterResponse::Amnesia {
@@ -334,6 +340,7 @@ impl VoterHealth {
         VoterState {
             view: *view,
             is_own: false,
+            is_reserved: entry.is_reserved,
             who: entry.who.clone(),
             clock_offset: entry.clock_offset,
             version: entry.version.clone(),
@@ -394,6 +401,18 @@ impl VoterEntry {
                 tracing::info!(%election, voter = %self.name, "the lease key without ttl is gone from this voter");
             }
             (false, false) | (true, true) => {}
+        }
+    }
+
+    fn record_reservation(&mut self, source: &LogSource, is_reserved: bool, at: Moment) {
+        if std::mem::replace(&mut self.is_reserved, is_reserved) == is_reserved {
+            return;
+        }
+        let election = &source.election;
+        if is_reserved && source.is_first(&self.log, ("reservation", "seen"), at) {
+            tracing::warn!(%election, voter = %self.name, "the name is {HELD_ON_FORMER_SERVER}");
+        } else if !is_reserved && source.is_first(&self.log, ("reservation ended", ""), at) {
+            tracing::info!(%election, voter = %self.name, "the name is no longer held on the former server");
         }
     }
 

@@ -36,6 +36,9 @@ struct Summary {
     leader: Option<Leader>,
     /// Whether silent voters may hide a leader.
     leader_unknown: bool,
+    /// Whether the name is held on the former server of a voter's address.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    reserved: bool,
     /// The state of the leader's work.
     #[serde(skip_serializing_if = "Option::is_none")]
     work: Option<WorkState>,
@@ -75,6 +78,7 @@ impl Summary {
             validity_remaining_ms: whole_ms(handle.remaining(now.at)),
             leader: handle.leader(now.at),
             leader_unknown: handle.is_leader_unknown(now.at),
+            reserved: handle.is_reserved(now.at),
             work,
         }
     }

@@ -160,7 +160,7 @@ pub(crate) fn leader(report: &Report) -> Option<Leader> {
 
 /// Whether the report shows a leader, or cannot rule one out.
 pub(crate) fn may_have_leader(report: &Report) -> bool {
-    matches!(report.state, State::Leading | State::Unclear | State::NoQuorum)
+    matches!(report.state, State::Leading | State::Unclear | State::Reserved | State::NoQuorum)
 }
 
 /// `user@host` of the operator who runs this command, taken from the environment. Stored as the author of the

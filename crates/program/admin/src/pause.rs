@@ -22,8 +22,10 @@ use crate::client::{
     AdminClient, QuorumError, REPORT_WAIT_AFTER, VoterFailure, leader, may_have_leader, operator_identity,
 };
 use crate::status::all::namespaces;
+use crate::status::report::State;
 use crate::status::voter::VoterCondition;
 use crate::unknown_name;
+use crate::wording::describe_reserved;
 
 /// Extra wait for candidates that miss the notification of a pause. They read the pause within 15 s, and
 /// their work stops up to 15 s later. A TTL of 10 s plus this constant covers those 30 s.
@@ -71,6 +73,8 @@ pub enum PauseEvent<'a> {
     /// The pause of all elections stops the work in these Kubernetes namespaces (in a dry run: would stop
     /// it).
     Namespaces(&'a [String]),
+    /// The election is held on the former server of a voter's address, where its holder does not see the pause.
+    Reserved,
     /// A leader is still running after a few seconds.
     Waiting,
     /// These elections stay paused after the pause of all elections has ended, because each has a pause of
@@ -145,6 +149,9 @@ pub enum PauseError {
         /// The elections that still have a leader, and those leaders, as text.
         remaining_leaders: String,
     },
+    /// A holder on the former server of a voter's address does not see the pause.
+    #[error("the work may still run: {}. Repeat the command afterwards", describe_reserved(.0))]
+    Reserved(Vec<String>),
     /// The pause is stored, but the voters do not show who leads.
     #[error(
         "the pause has begun, but fewer than a quorum of voters show who leads, so work may still run: `quorate status` says why"
@@ -215,6 +222,9 @@ pub async fn pause(
     let duration = ends.observer_elapsed(now.at);
 
     progress(PauseEvent::Paused { pause: &pause, leaders: &leaders })?;
+    if before.iter().any(|report| report.state == State::Reserved) {
+        progress(PauseEvent::Reserved)?;
+    }
     if !namespaces.is_empty() {
         progress(PauseEvent::Namespaces(&namespaces))?;
     }

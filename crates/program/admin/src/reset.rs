@@ -64,6 +64,7 @@ impl Reset {
         let surveys = client.survey().await;
         let lists = VoterLists::from_settings(&config.voters);
         let plan = plan::validate(&lists, gone, config.timing.core.ttl, max_ttl, &surveys)?;
+        client.refuse_reserved_names(&surveys).await?;
         let listeners =
             if plan.voters_to_reset.is_empty() { Vec::new() } else { client.listeners(&surveys).await };
         // Every subscriber to release notifications is a candidate.
@@ -119,6 +120,7 @@ impl Reset {
             watch::verify_data_unchanged(&self.client, &self.plan, &self.surveys, &mut progress).await;
         progress(ResetEvent::WatchEnded)?;
         watched?;
+        self.client.refuse_reserved_names(&self.surveys).await?;
 
         let outcomes = self.client.remove(&self.plan.voters_to_reset, &self.surveys).await;
         let mut removed = Vec::new();

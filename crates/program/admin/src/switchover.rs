@@ -103,7 +103,7 @@ pub async fn switch_over(
     let SwitchoverOptions { to, is_dry_run, ready_timeout } = options;
     let client = AdminClient::new(config).await;
     let request = SwitchoverRequest { to: to.to_owned(), by: operator_identity(), is_dry_run };
-    let before = current_leader(&client).await.map_err(SwitchoverFailure::NoQuorum)?;
+    let before = current_leader(&client).await?;
 
     let ttl = config.timing.core.ttl;
     let read_leader = async {
@@ -154,15 +154,16 @@ pub async fn switch_over(
 
 /// Polls for the current leader. Retries once, because one inconclusive poll does not show that there is no
 /// leader.
-async fn current_leader(client: &AdminClient) -> Result<Option<Leader>, QuorumError> {
-    let mut report = client.verify_voters().await?;
+async fn current_leader(client: &AdminClient) -> Result<Option<Leader>, SwitchoverFailure> {
+    let mut report = client.verify_voters().await.map_err(SwitchoverFailure::NoQuorum)?;
     if report.leader.is_none() && may_have_leader(&report) {
-        report = client.verify_voters().await?;
+        report = client.verify_voters().await.map_err(SwitchoverFailure::NoQuorum)?;
     }
-    if report.state == State::NoQuorum {
-        return Err(client.explain_no_quorum().await);
+    match report.state {
+        State::NoQuorum => Err(SwitchoverFailure::NoQuorum(client.explain_no_quorum().await)),
+        State::Reserved => Err(SwitchoverFailure::Refused(SwitchoverError::Reserved)),
+        _ => Ok(leader(&report)),
     }
-    Ok(leader(&report))
 }
 
 /// How the switchover has ended, and who leads now. `None` if nobody has taken over.

@@ -2,13 +2,16 @@
 //! no running candidate.
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use quorate_config::Config;
 use quorate_host::clock;
-use quorate_proto::{Moment, Now, Observation, Operation, RecordLocation, VoterRequest, VoterResponse};
+use quorate_proto::{
+    Moment, Now, Observation, Operation, RecordLocation, VoterRequest, VoterResponse, VoterSet,
+};
 use quorate_redis::{GroupSurvey, Reply, Scope, Voter, VoterError, VoterLists};
 use quorate_runtime::{ScopedVoter, ask_all};
 use quorate_steering::NoteStore;
@@ -200,6 +203,16 @@ impl VoterClients {
             }
         }
         reports
+    }
+
+    /// The names that one of these `voters` shows as held on the former server of its address. Without
+    /// `+scan`, only the configured election and the `known` names are found. A voter that fails shows none.
+    pub(crate) async fn reserved_names(&self, voters: VoterSet, known: &[&str]) -> Vec<String> {
+        let asked = voters.iter().filter_map(|voter| self.all.get(voter));
+        let found =
+            join_all(asked.map(|one| one.voter.admin(&one.scope, self.timeout).reserved_names(known))).await;
+        let names: BTreeSet<String> = found.into_iter().flatten().flatten().collect();
+        names.into_iter().collect()
     }
 
     /// Polls one voter about a batch of elections. If no poll gets a response, `cached_failure` caches that

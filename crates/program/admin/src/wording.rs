@@ -61,3 +61,11 @@ pub(crate) fn format_error_chain(error: &(dyn Error + 'static)) -> String {
     let chain = iter::successors(Some(error), |&error| error.source());
     chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
+
+/// Says that these names are held on a former server, and what ends that.
+pub(crate) fn describe_reserved(names: &[String]) -> String {
+    let verb = if names.len() == 1 { "is" } else { "are" };
+    let names: Vec<String> = names.iter().map(|name| quorate_runtime::printable(name)).collect();
+    let names = abbreviate_names(&names.iter().map(String::as_str).collect::<Vec<_>>());
+    format!("{names} {verb} {}", quorate_runtime::HELD_ON_FORMER_SERVER)
+}

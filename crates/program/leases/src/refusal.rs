@@ -55,6 +55,7 @@ impl From<NotAcquired> for Refusal {
                 (LeaseFailure::Locked, holder.as_ref().map(|holder| ("holder", json!(holder))))
             }
             Error::AllLocked { holders, .. } => (LeaseFailure::Locked, Some(("holders", json!(holders)))),
+            Error::Reserved { .. } => (LeaseFailure::Locked, None),
             Error::VotersMissing { .. } => (LeaseFailure::VotersMissing, None),
             Error::VotersStarted { .. } => (LeaseFailure::VotersStarted, None),
             Error::Undecided { .. } => (LeaseFailure::Undecided, None),
@@ -75,6 +76,7 @@ impl From<NotAcquired> for Refusal {
         refusal.body.extend(holders.into_iter().chain(retry_in).map(|(key, value)| (key.to_owned(), value)));
         refusal.holders = match refused.error {
             Error::Locked { holder, .. } => vec![holder.map(|holder| *holder)],
+            Error::Reserved { .. } => vec![None],
             Error::AllLocked { holders, .. } => holders,
             _ => Vec::new(),
         };

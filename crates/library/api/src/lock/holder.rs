@@ -19,8 +19,9 @@ use crate::error::Error;
 struct HolderVotes {
     /// For each holder, the voters that have its lease.
     held: Vec<(Ballot, Leader, VoterSet)>,
-    /// The voters that have the key of another kind of Redis lock.
+    /// The voters that have the key of another kind of Redis lock, or a reservation.
     foreign: VoterSet,
+    is_reserved: bool,
     free: VoterSet,
     /// The voters whose poll failed, by name, each with its error.
     missing: BTreeMap<String, String>,
@@ -29,6 +30,7 @@ struct HolderVotes {
 enum LockState {
     Free,
     Held(Leader),
+    Reserved,
     Foreign,
 }
 
@@ -43,7 +45,7 @@ impl LockBuilder {
     /// # Errors
     ///
     /// [`Error::HolderUnknown`] if the voters cannot tell. [`Error::Locked`] without a holder if another kind
-    /// of Redis lock has the name. [`Error::Setting`], [`Error::NoRuntime`].
+    /// of Redis lock has the name. [`Error::Reserved`], [`Error::Setting`], [`Error::NoRuntime`].
     pub async fn holder(&self) -> Result<Option<Leader>, Error> {
         Ok(self.holders().await?.into_iter().flatten().next())
     }
@@ -62,14 +64,14 @@ impl LockBuilder {
     ///
     /// # Errors
     ///
-    /// As [`holder`](Self::holder), but another kind of Redis lock counts as a holder.
+    /// As [`holder`](Self::holder), but another kind of Redis lock, or a reservation, counts as a holder.
     pub async fn is_locked(&self) -> Result<bool, Error> {
         self.check_limit()?;
         let mut result = Ok(true);
         for holder in join_all((0..self.limit).map(|slot| self.holder_of(slot))).await {
             match holder {
                 Ok(None) => return Ok(false),
-                Ok(Some(_)) | Err(Error::Locked { .. }) => {}
+                Ok(Some(_)) | Err(Error::Locked { .. } | Error::Reserved { .. }) => {}
                 Err(error) => result = result.and(Err(error)),
             }
         }
@@ -93,6 +95,7 @@ impl LockBuilder {
             match holder_votes.lock_state(node.lists().list()) {
                 Some(LockState::Free) => return Ok(None),
                 Some(LockState::Held(holder)) => return Ok(Some(holder)),
+                Some(LockState::Reserved) => return Err(Error::Reserved { lock }),
                 Some(LockState::Foreign) => return Err(Error::Locked { lock, holder: None }),
                 None => {}
             }
@@ -102,7 +105,12 @@ impl LockBuilder {
 }
 
 impl HolderVotes {
-    fn add(&mut self, index: VoterIndex, voter: &str, Reply { response, details, error, .. }: Reply) {
+    fn add(&mut self, index: VoterIndex, voter: &str, reply: Reply) {
+        if reply.is_reserved() {
+            self.is_reserved = true;
+            return self.foreign.insert(index);
+        }
+        let Reply { response, details, error, .. } = reply;
         let observation = match response {
             VoterResponse::Observed(observation) => observation,
             // A server without data, such as a new one, stores no lease and counts as free.
@@ -138,10 +146,21 @@ impl HolderVotes {
             return Some(LockState::Held(holder.clone()));
         }
         if list.can_block_quorum(self.foreign) {
-            return Some(LockState::Foreign);
+            return Some(if self.is_reserved { LockState::Reserved } else { LockState::Foreign });
         }
         let shares = || self.held.iter().map(|(.., held)| *held).chain([self.foreign]);
         let unknown = shares().fold(list.all().without(self.free), VoterSet::without);
+        if self.is_reserved {
+            // The reserved voters may complete the quorum of a holder that the other voters show.
+            let completes =
+                |(.., held): &&(Ballot, Leader, VoterSet)| list.is_quorum(held.with(self.foreign));
+            if let Some((_, holder, _)) = self.held.iter().find(completes) {
+                return Some(LockState::Held(holder.clone()));
+            }
+            if list.is_quorum(self.foreign.with(unknown)) {
+                return None;
+            }
+        }
         shares().all(|share| !list.is_quorum(share.with(unknown))).then_some(LockState::Free)
     }
 }

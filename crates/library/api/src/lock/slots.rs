@@ -62,7 +62,12 @@ impl LockBuilder {
         let mut refusals = Vec::new();
         for slot in 0..self.limit {
             match self.take_slot(slot, if_held, None).await {
-                Err(refused) if matches!(refused.error, Error::Locked { .. } | Error::Undecided { .. }) => {
+                Err(refused)
+                    if matches!(
+                        refused.error,
+                        Error::Locked { .. } | Error::Reserved { .. } | Error::Undecided { .. }
+                    ) =>
+                {
                     refusals.push(refused);
                 }
                 // Other errors are about the voters, and would be the same for each slot.
@@ -113,6 +118,7 @@ fn is_transient(error: &Error) -> bool {
     matches!(
         error,
         Error::Locked { .. }
+            | Error::Reserved { .. }
             | Error::Undecided { .. }
             | Error::Overloaded { .. }
             | Error::VotersMissing { .. }

@@ -76,7 +76,7 @@ fn standby_traces_why_each_voter_is_ineligible() {
     sim.advance(TTL / 10);
     assert_eq!(
         last_wait(&sim, 1).to_string(),
-        "too few eligible voters: eligible [0], failing [2], locked by a foreign client [1]"
+        "too few eligible voters: eligible [0], failing [2], locked or reserved by another client [1]"
     );
 }
 

@@ -85,7 +85,7 @@ pub enum SurveyedKey {
     Free,
     /// The key contains the ballot of a Quorate candidate.
     Ours,
-    /// The key belongs to a client other than Quorate.
+    /// The key belongs to a client other than Quorate, or is a reservation.
     Foreign,
 }
 

@@ -111,7 +111,7 @@ impl DebugLog {
                     Some("waiting for voters to become old enough to vote")
                 }
                 WaitEstimate { blocked_voter: None, .. } => {
-                    Some("waiting for the lock of another client to expire")
+                    Some("waiting for the lock or reservation of another client to expire")
                 }
                 WaitEstimate { is_overdue: true, .. } => {
                     Some("waiting for a lease to expire: its holder has stopped renewing")

@@ -6,6 +6,7 @@ use quorate_proto::{Candidate, Moment, Timing, VoterIndex, WaitEstimate, observe
 
 use super::reporter::{Reporter, WAITING_TARGET};
 use crate::events::{HolderInfo, Leader};
+use crate::status::HELD_ON_FORMER_SERVER;
 use crate::waiting::{Wait, seconds};
 
 /// The tolerance for rounding errors: stored waiting times and lease keys are each rounded to milliseconds.
@@ -18,6 +19,7 @@ pub(super) struct WaitReport {
     published_is_held: Option<bool>,
     logged_recently_started_voters: bool,
     logged_silent_holder: bool,
+    logged_reservation: bool,
 }
 
 impl WaitReport {
@@ -75,6 +77,14 @@ impl WaitReport {
                     "waiting for the lock, which is free in {} at the earliest: the voters have just been started, have \
                      lost their data, or are not known to have kept it for this ttl", seconds(wait_estimate.wait));
             });
+        } else if reporter.is_library_lock()
+            && wait_estimate.blocked_voter.is_none()
+            && reporter.handle.is_reserved(now)
+            && !std::mem::replace(&mut self.logged_reservation, true)
+        {
+            reporter.log_rate_limited(("wait", "reserved"), now, || {
+                tracing::warn!(target: WAITING_TARGET, %election, "waiting for the lock, which is {HELD_ON_FORMER_SERVER}");
+            });
         } else if has_caller
             && wait_estimate.is_overdue
             && !std::mem::replace(&mut self.logged_silent_holder, true)
@@ -94,6 +104,7 @@ impl WaitReport {
     pub(super) fn reset_logged(&mut self) {
         self.logged_recently_started_voters = false;
         self.logged_silent_holder = false;
+        self.logged_reservation = false;
     }
 }
 

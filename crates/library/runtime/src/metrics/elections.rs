@@ -26,6 +26,7 @@ pub(super) struct ElectionSeries {
     unable_elsewhere: Gauge,
     leaderless: Gauge,
     leaderless_time: Gauge,
+    reserved: Gauge,
     /// The size of the largest set whose elections have series under their own names.
     max_elections_with_own_series: usize,
     last_scrape: BTreeMap<String, LastScrape>,
@@ -65,6 +66,7 @@ impl ElectionSeries {
             unable_elsewhere: elsewhere("unable")?,
             leaderless: gauge(&families.set_leaderless)?,
             leaderless_time: gauge(&families.set_leaderless_time)?,
+            reserved: gauge(&families.set_reserved)?,
             max_elections_with_own_series,
             last_scrape: BTreeMap::new(),
         })
@@ -100,7 +102,7 @@ impl ElectionSeries {
 
             let term = handle.leader(now.at).map(|leader| leader.term);
             highest_term = highest_term.max(term);
-            let is_led = term.is_some() || handle.sees_renewals(now.at);
+            let is_led = term.is_some() || handle.sees_renewals(now.at) || handle.is_reserved(now.at);
             let is_leaderless = !is_led && handle.pause().is_none() && !has_slot;
             last_scrape.leaderless_since =
                 is_leaderless.then(|| last_scrape.leaderless_since.unwrap_or(now.at));
@@ -131,6 +133,7 @@ impl ElectionSeries {
         self.able_elsewhere.set(elsewhere.able.into());
         self.unable_elsewhere.set(elsewhere.unable.into());
 
+        self.reserved.set(count(elections.iter().filter(|handle| handle.is_reserved(now.at)).count()));
         self.leaderless.set(count(leaderless));
         self.leaderless_time.set(longest_leaderless.as_secs_f64());
         Ok(())

@@ -57,6 +57,7 @@ families! {
     set_able: GaugeVec = gauge("set_able", "The number of elections that this candidate leads, or could take over now", &[]);
     set_leaderless: GaugeVec = gauge("set_leaderless", "The number of elections for which this candidate sees no live leader anywhere, except for paused ones", &[]);
     set_leaderless_time: GaugeVec = gauge("set_leaderless_seconds", "The longest time that any of this candidate's elections has been without a leader, counted from the first scrape that saw none; 0 if all have a leader", &[]);
+    set_reserved: GaugeVec = gauge("set_reserved", "The number of elections that this candidate sees held on the former server of a voter's address", &[]);
     inert: GaugeVec = gauge("inert", "1 while this candidate may not be elected for this reason, else 0", &["reason"]);
     paused: GaugeVec = gauge("paused", "1 while this candidate knows that the election is paused, or one of the set, so that nobody leads; else 0", &[]);
     paused_until: GaugeVec = gauge("paused_until_timestamp_seconds", "When the pause ends, in seconds since 1970, by the clock of the host that requested it; 0 without a pause", &[]);

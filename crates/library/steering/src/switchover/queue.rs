@@ -84,6 +84,10 @@ impl SwitchoverQueue {
         election: &ElectionHandle,
         request: SwitchoverRequest,
     ) -> Result<SwitchoverPlan, SwitchoverError> {
+        let now = quorate_host::clock::now().at;
+        if election.is_reserved(now) && election.leader(now).is_none() {
+            return Err(SwitchoverError::Reserved);
+        }
         let (response, completed) = oneshot::channel();
         let queued =
             Queued { election: election.clone(), request, roster_store: self.roster_store(), response };

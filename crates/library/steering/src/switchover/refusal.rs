@@ -1,5 +1,7 @@
 //! Why a switchover does not begin, and what to do then.
 
+use quorate_runtime::HELD_ON_FORMER_SERVER;
+
 /// Why a switchover does not begin.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SwitchoverError {
@@ -27,6 +29,9 @@ pub enum SwitchoverError {
     /// Nobody leads.
     #[error("nobody leads, so there is nothing to hand over; `quorate status` says why")]
     NoLeader,
+    /// The leader is on the former server of a voter's address, where it cannot see the request.
+    #[error("the name is {HELD_ON_FORMER_SERVER}")]
+    Reserved,
     /// The chosen candidate leads already.
     #[error("{0} leads already")]
     LeadsAlready(String),

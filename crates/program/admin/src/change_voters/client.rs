@@ -172,6 +172,11 @@ impl ChangeClient {
         self.obstacles().filter(|(_, obstacle)| *obstacle == reason).map(|(voter, _)| voter).collect()
     }
 
+    /// The reserved names that a scan of the surveyed voters finds.
+    pub(super) async fn reserved_names(&self) -> Vec<String> {
+        self.clients.reserved_names(self.surveys().map(|(voter, _)| voter).collect(), &[]).await
+    }
+
     pub(super) fn voters(&self) -> &[ScopedVoter] {
         self.clients.all()
     }

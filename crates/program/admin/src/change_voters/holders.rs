@@ -2,6 +2,7 @@
 //!
 //! A holder counts as live while a quorum of the former voters has its lease key, so a crashed holder drops
 //! out after its TTL. This check only spares leaders an interruption: no safety rule depends on it.
+//! But a holder on the former server of a voter's address would not learn of the change, and go on working.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
@@ -42,6 +43,8 @@ pub(super) struct HolderTracker {
     /// How many consecutive polls have found no obstacle at the voters.
     consecutive_ready_polls: usize,
     count: usize,
+    /// The names that the last poll found reserved; `None` before the first poll.
+    reserved: Option<Vec<String>>,
 }
 
 struct Holder {
@@ -60,6 +63,7 @@ impl HolderTracker {
             holders_without_new_majority: HashMap::new(),
             consecutive_ready_polls: 0,
             count: 0,
+            reserved: None,
         }
     }
 
@@ -67,6 +71,7 @@ impl HolderTracker {
     /// that block the change.
     pub(super) async fn waits(&mut self, client: &ChangeClient) -> Vec<Wait> {
         let (holders, unread) = self.read(client).await;
+        let reserved = self.reserved.as_deref().filter(|names| !names.is_empty()).map(text::reservation_wait);
         let now = clock::now().at;
         let list = client.list();
 
@@ -102,6 +107,7 @@ impl HolderTracker {
         let unread = unread.without(client.voters_blocked_by(ChangeObstacle::Silent)).iter();
         outdated_holders
             .chain(holders_without_new_majority)
+            .chain(reserved)
             .chain(unread.map(|voter| text::incomplete_poll_wait(client, voter)))
             .collect()
     }
@@ -117,12 +123,17 @@ impl HolderTracker {
     }
 
     /// Returns the holders of unexpired leases, and the voters that did not respond for every election and
-    /// lock.
-    async fn read(&self, client: &ChangeClient) -> (HashMap<Ballot, Holder>, VoterSet) {
+    /// lock. Remembers the reserved names.
+    async fn read(&mut self, client: &ChangeClient) -> (HashMap<Ballot, Holder>, VoterSet) {
+        // A reserved name may have no record. Only the first poll scans for such names.
+        let unrecorded = match self.reserved.take() {
+            Some(names) => names,
+            None => client.reserved_names().await,
+        };
         let records = client.surveys().flat_map(|(_, survey)| survey.records());
         let held = records.filter(|(_, record)| !record.is_released).map(|(name, _)| name);
         let names: BTreeSet<&str> =
-            held.chain(self.configured_elections.iter().map(String::as_str)).collect();
+            held.chain(self.configured_elections.iter().chain(&unrecorded).map(String::as_str)).collect();
         let names: Vec<&str> = names.into_iter().collect();
 
         let polled_voters = client.list().all().without(client.gone).iter();
@@ -130,6 +141,11 @@ impl HolderTracker {
             join_all(polled_voters.map(async |voter| (voter, poll(client, voter, &names).await))).await;
 
         let unread = replies.iter().filter(|(_, replies)| replies.len() < names.len());
+        let is_reserved = |index: usize| {
+            replies.iter().any(|(_, replies)| replies.get(index).is_some_and(Reply::is_reserved))
+        };
+        let reserved = names.iter().enumerate().filter(|(index, _)| is_reserved(*index));
+        self.reserved = Some(reserved.map(|(_, &name)| name.to_owned()).collect());
         let mut holders = HashMap::new();
         let unread = unread.map(|(voter, _)| *voter).collect();
         for (voter, replies) in replies {

@@ -9,7 +9,7 @@ use quorate_runtime::{printable, seconds};
 
 use super::client::ChangeClient;
 use super::event::Wait;
-use crate::wording::join_names;
+use crate::wording::{describe_reserved, join_names};
 
 /// Formats the voters' names as `a, b and c`.
 pub(super) fn format_voters(lists: &VoterLists, voters: VoterSet) -> String {
@@ -84,6 +84,10 @@ pub(super) fn missing_majority_wait(client: &ChangeClient, holder: &str, name: &
         ),
         why: format!("it holds {}; if this lasts, see whether it can reach the new voters", printable(name)),
     }
+}
+
+pub(super) fn reservation_wait(names: &[String]) -> Wait {
+    Wait { what: "the holders on a former server".to_owned(), why: describe_reserved(names) }
 }
 
 pub(super) fn incomplete_poll_wait(client: &ChangeClient, voter: VoterIndex) -> Wait {

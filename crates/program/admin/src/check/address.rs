@@ -50,8 +50,8 @@ fn check_replicas(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
     findings.warning(
         Topic::Role,
         format!("{count} replica{} attached, and no witnesses (Sentinels or cluster nodes) confirm the primary", if count == 1 { "" } else { "s" }),
-        "if a replica is promoted while some candidates still reach the old primary, this voter votes twice, and two may lead. \
-         Even a planned failover of Sentinel leaves the old primary writable for some seconds",
+        "candidates follow an address that moves, but two may lead if some are still sent to the old primary after a \
+         replica is promoted, or if a partition hides the new primary from the leader",
         "under Sentinel write redis+sentinel://S1:26379,S2:26379,S3:26379/NAME with all Sentinels. Else run it without \
          replicas, or make sure that a failover ends the old primary (docs/operate/redis.md)",
     );

@@ -101,6 +101,18 @@ pub(super) fn check(
     }
     check_other_voter_lists(voter, electorate, findings);
 
+    check_lease_key(report, findings);
+}
+
+fn check_lease_key(report: &VoterReport, findings: &mut Findings<'_>) {
+    if report.reserved {
+        findings.warning(
+            Topic::Reserved,
+            "the name is held on the former server of this voter's address",
+            "the holder has reserved the name on this server, which grants it to nobody meanwhile",
+            "stopping the former server ends this (docs/operate/redis.md#when-an-address-moves)",
+        );
+    }
     let Some(foreign) = report.foreign_key else { return };
     match foreign.ttl_ms {
         None => findings.failure(

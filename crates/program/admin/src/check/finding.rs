@@ -68,6 +68,8 @@ pub enum Topic {
     Format,
     /// Whether another Redis client has put its own lock at Quorate's lease key.
     ForeignKey,
+    /// Whether the name is held on the former server of the voter's address.
+    Reserved,
     /// Whether release notifications arrive.
     Hints,
     /// Voters that can fail together.

@@ -42,6 +42,8 @@ enum ElectionState {
     LedBy(String),
     /// At least one voter stores a lease holder for the election, but no leader is known.
     Held,
+    /// The election is held on the former server of a voter's address.
+    Reserved,
     /// Too few voters have responded or have complete data.
     Unknown,
 }
@@ -72,11 +74,17 @@ impl PendingElections {
         let remaining_leaders = self.elections.iter().filter_map(|(election, seen)| match seen {
             ElectionState::LedBy(leader) => Some(format!("{election} by {leader}")),
             ElectionState::Held => Some(election.clone()),
-            ElectionState::Free | ElectionState::Unknown => None,
+            ElectionState::Free | ElectionState::Reserved | ElectionState::Unknown => None,
         });
         let remaining_leaders: Vec<String> = remaining_leaders.collect();
         (!remaining_leaders.is_empty())
             .then(|| abbreviate_names(&remaining_leaders.iter().map(String::as_str).collect::<Vec<_>>()))
+    }
+
+    /// The elections that are held on the former server of a voter's address.
+    pub(super) fn reserved(&self) -> Vec<String> {
+        let reserved = self.elections.iter().filter(|(_, seen)| **seen == ElectionState::Reserved);
+        reserved.map(|(election, _)| election.clone()).collect()
     }
 
     /// Polls the voters, and drops the elections that were free twice in a row.
@@ -118,8 +126,12 @@ impl PendingElections {
             Some(client.slots().collect())
         };
         self.has_listing_failed = names.is_none();
-        if let Some(names) = names {
+        if let Some(mut names) = names {
             self.remaining_listings = self.remaining_listings.saturating_sub(1);
+            // A reserved name may have no record. The last listing suffices, and finds few other lease keys.
+            if self.covers_all_elections && self.remaining_listings == 0 {
+                names.extend(client.voters.reserved_names(client.poll().await.answering, &[]).await);
+            }
             self.elections = names.into_iter().map(|name| (name, ElectionState::Free)).collect();
         }
         Ok(self.elections.keys().cloned().collect())
@@ -132,7 +144,8 @@ impl PendingElections {
         if names.len() > POLL_BATCH_SIZE
             && let Some(held) = list_held_elections(client, &mut self.vacancy).await?
         {
-            for released in names.extract_if(.., |name| !held.contains(name)) {
+            let reserved: BTreeSet<String> = self.reserved().into_iter().collect();
+            for released in names.extract_if(.., |name| !held.contains(name) && !reserved.contains(name)) {
                 self.record(&released, ElectionState::Free);
             }
         }
@@ -155,6 +168,7 @@ impl ElectionState {
     fn from_occupied_report(report: &Report) -> Self {
         match leader(report) {
             Some(leader) => Self::LedBy(leader_with_term(&leader)),
+            None if report.is_reserved() => Self::Reserved,
             None if report.state == State::NoQuorum => Self::Unknown,
             None if report.voter.iter().any(|voter| voter.held_record.is_some()) => Self::Held,
             None => Self::Unknown,

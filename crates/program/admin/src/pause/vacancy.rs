@@ -2,7 +2,7 @@
 //!
 //! Promise: a name counts as free only if a quorum of voters could grant its lease to a new candidate. So a
 //! grant counts as held even without a confirmation or a lease key, and an emptied voter proves nothing until
-//! the leases that it lost have expired.
+//! the leases that it lost have expired. A reserved name is not free: its holder works on a former server.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -53,7 +53,7 @@ impl VacancyTracker {
             let ttl = if has_key { ttl } else { ttl.min(2 * self.ttl) };
             polled.start.observer_elapsed(watched.1) >= observer_wait(ttl)
         };
-        report.list.is_quorum(report.answering.iter().filter(is_free).collect())
+        report.list.is_quorum(report.answering.iter().filter(is_free).collect()) && !report.is_reserved()
     }
 
     /// The voters that cannot have lost a lease that is still valid, because their data is older than any

@@ -54,6 +54,10 @@ pub(super) async fn wait_until_leaderless(
             return Err(PauseError::LeaderUnknown);
         }
         if (took >= timeout.min(duration) || has_ended) && pending.may_have_leader() {
+            let reserved = pending.reserved();
+            if !reserved.is_empty() {
+                return Err(PauseError::Reserved(reserved));
+            }
             let Some(remaining_leaders) = pending.remaining_leaders() else {
                 let is_too_short = took >= duration && client.poll().await.has_quorum();
                 return Err(if is_too_short {

@@ -6,6 +6,7 @@ use quorate_config::Config;
 use quorate_host::clock;
 use quorate_redis::{ReleaseSubscribers, Removal, Survey, Voter};
 
+use super::error::ResetRefusal;
 use crate::format_1::LegacyRecords;
 use crate::voters::{Response, VoterClients};
 
@@ -59,6 +60,18 @@ impl ResetClient {
             Some(voter.admin(scope, self.timeout()).survey(legacy).await)
         });
         requests.await
+    }
+
+    /// Fails if a name is held on the former server of a voter's address. Such a holder changes no data here.
+    pub(super) async fn refuse_reserved_names(
+        &self,
+        surveyed: &[SurveyResponse],
+    ) -> Result<(), ResetRefusal> {
+        let records = surveyed.iter().filter_map(|one| one.result.as_ref().ok()).flat_map(Survey::records);
+        let held = records.filter(|(_, record)| !record.is_released).map(|(name, _)| name);
+        let read = (0..surveyed.len()).filter(|&voter| surveyed[voter].result.is_ok()).collect();
+        let names = self.voters.reserved_names(read, &Vec::from_iter(held)).await;
+        if names.is_empty() { Ok(()) } else { Err(ResetRefusal::Reserved(names)) }
     }
 
     /// Counts the subscribers to release notifications at each readable voter, for the elections that the

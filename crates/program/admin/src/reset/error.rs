@@ -5,7 +5,7 @@ use std::io;
 use quorate_proto::Term;
 
 use crate::client::VoterFailure;
-use crate::wording::join_names;
+use crate::wording::{describe_reserved, join_names};
 
 /// Why a reset has stopped.
 #[derive(Debug, thiserror::Error)]
@@ -106,6 +106,9 @@ pub enum ResetRefusal {
          this key prefix and reset again"
     )]
     LeaderActive { voter: String, election: String, holder: String },
+    /// A holder works on the former server of a voter's address.
+    #[error("{}. Stop all candidates, too, and reset again", describe_reserved(.0))]
+    Reserved(Vec<String>),
     /// Other data of the key prefix has changed during the wait before the removal.
     #[error(
         "something changed at {voter} while it was watched: a candidate runs, or the server was restarted; stop all \

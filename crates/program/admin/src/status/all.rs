@@ -23,7 +23,8 @@ impl Listing {
     pub async fn read(config: &Config) -> Self {
         let client = AdminClient::new(config).await;
         let first = client.poll().await;
-        let inventory = Inventory::read(&client, &first, SCAN_TIMEOUT).await;
+        let mut inventory = Inventory::read(&client, &first, SCAN_TIMEOUT).await;
+        inventory.add_names(client.voters.reserved_names(first.answering, &[]).await);
         let elections: Vec<ElectionSummary> = client.voters.reports(&inventory.elections()).await;
         let locks = client.voters.reports(&inventory.locks()).await;
         // Describe the voters by polling an election that has a leader, if there is one. A new voter can vote

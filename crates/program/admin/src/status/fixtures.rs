@@ -57,6 +57,7 @@ fn poll(name: &str, response: VoterResponse) -> PollResult {
         who: HOLDER_INFO_JSON.to_owned(),
         electorate: None,
         foreign_format: None,
+        is_reserved: false,
         eviction_policy: "noeviction".to_owned(),
         server_version: "7.0.15".to_owned(),
         node: None,

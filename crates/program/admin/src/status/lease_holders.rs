@@ -113,9 +113,13 @@ pub(super) fn election_state(
     list: VoterList,
     answering: VoterSet,
     unread: VoterSet,
+    is_reserved: bool,
 ) -> State {
     if !list.is_quorum(answering) {
         return State::NoQuorum;
+    }
+    if is_reserved && !holder.is_some_and(|holder| list.is_quorum(holder.holding_voters())) {
+        return State::Reserved;
     }
     let Some(holder) = holder else { return State::Vacant };
 

@@ -1,6 +1,7 @@
 //! Messages about voters that need attention, and what to do.
 
 use quorate_proto::{Ballot, LeaseKey, ListStage, TrustServers, whole_ms};
+use quorate_runtime::HELD_ON_FORMER_SERVER;
 
 use super::change::{ChangeRole, remedy_for_other_list};
 use super::voter::{PollResult, VoterCondition, incomplete_recovery_reason, voters_on_same_server};
@@ -64,7 +65,7 @@ fn collect_notes(
         if *condition != VoterCondition::Retired {
             notes.extend(poll.dead_node_remedy.clone());
             notes.extend(remedy_for_other_list(poll));
-            notes.extend(foreign_key_note(poll));
+            notes.extend(lease_key_note(poll));
             notes.extend(eviction_note(poll));
             notes.extend(single_voter_warning(poll));
         }
@@ -107,7 +108,10 @@ fn condition_note(poll: &PollResult, condition: VoterCondition, polls: &[PollRes
     }
 }
 
-fn foreign_key_note(poll: &PollResult) -> Option<String> {
+fn lease_key_note(poll: &PollResult) -> Option<String> {
+    if poll.is_reserved() {
+        return Some(format!("the name is {HELD_ON_FORMER_SERVER}"));
+    }
     let LeaseKey::Foreign { left } = poll.observation()?.key else { return None };
     Some(match left {
         Some(left) => format!(

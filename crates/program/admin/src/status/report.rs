@@ -27,6 +27,8 @@ pub enum State {
     /// Fewer than a quorum of voters show the holder's lease, but voters that could not be read may complete
     /// the quorum.
     Unclear,
+    /// The voters show no leader, but the name is held on the former server of a voter's address.
+    Reserved,
     /// Fewer than a quorum of voters have granted the lease: an attempt to be elected is under way, or was
     /// given up.
     Electing,
@@ -208,7 +210,8 @@ impl Report {
                 holder.holding_voters().with(holder.voters_with_foreign_key).len(),
             )
         });
-        let state = election_state(holder.as_ref(), list, answering, unread);
+        let is_reserved = answering.iter().any(|voter| polls[voter].is_reserved());
+        let state = election_state(holder.as_ref(), list, answering, unread, is_reserved);
 
         let is_leading = state == State::Leading;
         let held = holder.as_ref().map_or(VoterSet::EMPTY, LeaseHolder::holding_voters);
@@ -282,6 +285,12 @@ impl Report {
     pub fn unrecovered_voters(&self) -> Vec<&str> {
         let deciding = self.list.voters_counted_for_quorum().iter().map(|voter| &self.voter[voter]);
         deciding.filter(|voter| !voter.is_back).map(|voter| voter.name.as_str()).collect()
+    }
+
+    /// Whether a voter shows that the name is held on the former server of its address.
+    #[must_use]
+    pub fn is_reserved(&self) -> bool {
+        self.voter.iter().any(|voter| voter.reserved)
     }
 
     /// Whether a quorum of voters responded.

@@ -48,6 +48,10 @@ impl PollResult {
         self.lists.list().voters_counted_for_quorum() == self.lists.set_of([self.name.as_str()])
     }
 
+    pub(super) fn is_reserved(&self) -> bool {
+        self.details.as_ref().is_some_and(|details| details.is_reserved)
+    }
+
     pub(super) fn observation(&self) -> Option<&Observation> {
         if let VoterResponse::Observed(observation) = &self.response { Some(observation) } else { None }
     }
@@ -174,6 +178,9 @@ pub struct VoterReport {
     pub eviction_policy: Option<String>,
     /// Set if another Redis client has stored its own value at Quorate's lease key.
     pub foreign_key: Option<ForeignKey>,
+    /// Whether the name is held on the former server of this voter's address.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub reserved: bool,
     /// Why the voter did not respond as a voter.
     pub error: Option<String>,
 }
@@ -276,7 +283,8 @@ pub(super) fn voter(
         version: details.as_ref().and_then(|details| non_empty(&details.server_version)),
         node: details.as_ref().and_then(|details| details.node.clone()),
         eviction_policy: details.as_ref().and_then(|details| non_empty(&details.eviction_policy)),
-        foreign_key: key.and_then(ForeignKey::of),
+        foreign_key: key.and_then(ForeignKey::of).filter(|_| !poll.is_reserved()),
+        reserved: poll.is_reserved() && part != ChangeRole::Retired,
         error: if part == ChangeRole::Retired { None } else { failure.clone() },
     }
 }

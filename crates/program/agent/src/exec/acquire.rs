@@ -8,7 +8,8 @@ use quorate_host::clock;
 use quorate_proto::{Now, Term, whole_ms};
 use quorate_redis::object_name;
 use quorate_runtime::{
-    CandidateControl, ElectionHandle, InertReason, Phase, Snapshot, VoterStanding, VoterStatus, Wait,
+    CandidateControl, ElectionHandle, HELD_ON_FORMER_SERVER, InertReason, Phase, Snapshot, VoterStanding,
+    VoterStatus, Wait,
 };
 use quorate_steering::Node;
 use quorate_supervisor::gate::runner::{Acquire, NotElectedReason, OuterLeases};
@@ -100,8 +101,10 @@ pub async fn wait_for_acquire_failure(
         return if acquire == Acquire::Forever { NotElectedReason::Itself } else { NotElectedReason::Holder };
     }
 
-    let mut obstacles = zip(&slots, zip(waits, &others))
-        .map(|(handle, (wait, others))| report_not_elected(handle, others, wait, started_at.wall_us, hold));
+    let mut obstacles = zip(&slots, zip(waits, &others)).map(|(handle, (wait, others))| {
+        report_reservation(handle, others, acquire)
+            .unwrap_or_else(|| report_not_elected(handle, others, wait, started_at.wall_us, hold))
+    });
     obstacles.find(|obstacle| *obstacle != NotElectedReason::Holder).unwrap_or(NotElectedReason::Holder)
 }
 
@@ -163,7 +166,7 @@ fn should_give_up(
         && (handle.leader(now.at).is_some_and(|leader| {
             !is_earlier_pod_of_own_job(handle, leader.identity.as_deref())
                 && !others.needs_confirmation(&leader)
-        }) || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
+        }) || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some() || voter.reserved));
     let is_past_max_wait = waited > limit + ttl * MAX_EXTRA_WAIT_TTLS && handle.inert_reason().is_none();
     let waits_for_voters = matches!(acquire, Acquire::Once { .. }) && waited < MAX_QUORUM_OUTAGE.min(2 * ttl);
 
@@ -182,6 +185,28 @@ fn should_give_up(
 /// crashed or is being stopped, so skipping the run would turn a failure into a success.
 pub(super) fn is_earlier_pod_of_own_job(handle: &ElectionHandle, leader: Option<&str>) -> bool {
     leader.is_some_and(|leader| once::is_same_job(&handle.candidate_info().identity, leader))
+}
+
+/// Logs that the name is held on a former server, if that is why this candidate was not elected.
+fn report_reservation(
+    handle: &ElectionHandle,
+    others: &DuplicateRunDetector,
+    acquire: Acquire,
+) -> Option<NotElectedReason> {
+    let now = clock::now();
+    if !handle.is_reserved(now.at) || handle.leader(now.at).is_some() || others.is_completed() {
+        return None;
+    }
+    let election = &handle.candidate_info().election;
+    let voters = voter_names(&handle.snapshot(now), |voter| voter.reserved);
+    // A reservation does not show which run its holder has, and outlasts the release. Waiting for its end
+    // could run the job twice.
+    let (risk, reason) = match acquire {
+        Acquire::Once { .. } => (", and the job may run on no host", NotElectedReason::Reserved),
+        Acquire::Within(_) | Acquire::Forever => ("", NotElectedReason::Holder),
+    };
+    tracing::warn!(%election, voters, "not elected{risk}: the name is {HELD_ON_FORMER_SERVER}");
+    Some(reason)
 }
 
 fn report_not_elected(

@@ -32,7 +32,9 @@ impl ExitPolicy {
                 self.conflict_code.map_or(Exit::NotElected, Exit::Command)
             }
             ExecOutcome::NotElected(NotElectedReason::Itself) => Exit::Configuration,
-            ExecOutcome::NotElected(NotElectedReason::NoQuorum) => Exit::NoQuorum,
+            ExecOutcome::NotElected(NotElectedReason::NoQuorum | NotElectedReason::Reserved) => {
+                Exit::NoQuorum
+            }
             ExecOutcome::NotElected(NotElectedReason::Other) | ExecOutcome::Lost => Exit::NotElected,
         }
     }

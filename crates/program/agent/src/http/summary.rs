@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use quorate_proto::Moment;
-use quorate_runtime::ElectionHandle;
+use quorate_runtime::{ElectionHandle, HELD_ON_FORMER_SERVER};
 use quorate_steering::ElectionEntry;
 
 use super::Endpoints;
@@ -19,6 +19,10 @@ pub(super) fn summary(endpoints: &Endpoints, entries: &[Arc<ElectionEntry>], now
             led => format!("leading {led} of {} elections", entries.len()),
         },
     };
+    let role = match handles.clone().filter(|handle| handle.is_reserved(now)).count() {
+        reserved @ 1.. if entries.len() > 1 => format!("{role}; {reserved} {HELD_ON_FORMER_SERVER}"),
+        _ => role,
+    };
     // All elections have the same voters, so any one of them can describe the quorum.
     match endpoints.voter_monitor().or_else(|| handles.next()) {
         Some(handle) => format!("{role}; {}", describe_quorum(handle)),
@@ -31,13 +35,12 @@ fn describe_role(handle: &ElectionHandle, now: Moment) -> String {
         let doing = if claim.is_before_soft_deadline(now) { "leading" } else { "stepping down from" };
         return format!("{doing} term {}", claim.term);
     }
-    match (handle.leader(now), handle.pause()) {
-        (Some(leader), _) => {
+    match handle.leader(now) {
+        Some(leader) => {
             let name = leader.identity.as_deref().unwrap_or("another candidate");
             format!("standing by; {name} leads term {}", leader.term)
         }
-        (None, Some(pause)) => format!("standing by; {}", pause.sentence()),
-        (None, None) => "standing by; no leader is known".to_owned(),
+        None => format!("standing by; {}", handle.describe_missing_leader(now)),
     }
 }
 

@@ -91,6 +91,8 @@ pub enum NotElectedReason {
     Itself,
     /// Fewer than a quorum of voters respond.
     NoQuorum,
+    /// The name of a job is held on the former server of a voter's address, so the job may run nowhere.
+    Reserved,
     /// Any other cause, such as a paused election. No other candidate is known to do the work.
     Other,
 }

@@ -67,6 +67,13 @@ impl Inventory {
         Self { stored, candidates, sets, requests, last_tenures, paused, has_notes: reader.has_quorum() }
     }
 
+    /// Adds names of which the voters may store no record.
+    pub(super) fn add_names(&mut self, names: Vec<String>) {
+        for name in names {
+            self.stored.records.entry(name).or_default();
+        }
+    }
+
     /// The elections that may have a leader or candidates, in the order of their names.
     pub(super) fn elections(&self) -> Vec<&str> {
         let recorded = self.stored.records.keys().filter(|name| !self.is_lock(name));

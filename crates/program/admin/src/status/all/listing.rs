@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_host::clock;
 use quorate_proto::Term;
-use quorate_runtime::{Pause, WorkState};
+use quorate_runtime::{HELD_ON_FORMER_SERVER, Pause, WorkState};
 use quorate_steering::ListedSet;
 use serde::Serialize;
 
@@ -102,13 +102,24 @@ impl Listing {
             .map(|(report, set)| add_inventory_details(report, set, inventory));
         let elections: Vec<_> = elections.filter(|election| should_be_listed(election, inventory)).collect();
 
-        let is_held =
-            |lock: &ElectionSummary| matches!(lock.state, State::Leading | State::Unclear | State::NoQuorum);
+        let is_held = |lock: &ElectionSummary| {
+            matches!(lock.state, State::Leading | State::Unclear | State::Reserved | State::NoQuorum)
+        };
         let sets: Vec<_> = inventory.sets.iter().map(|set| SetSummary::new(set, &elections)).collect();
         let incomplete = sets.iter().filter(|set| !set.complete).map(SetSummary::note_on_missing_names);
 
+        let is_reserved = elections.iter().chain(&locks).any(|one| one.state == State::Reserved);
+        let reserved = is_reserved.then(|| format!("a reserved name is {HELD_ON_FORMER_SERVER}"));
+
         Self {
-            notes: voters.notes.iter().cloned().chain(inventory.notes()).chain(incomplete).collect(),
+            notes: voters
+                .notes
+                .iter()
+                .cloned()
+                .chain(inventory.notes())
+                .chain(incomplete)
+                .chain(reserved)
+                .collect(),
             elections,
             sets,
             locks: locks.into_iter().filter(is_held).collect(),

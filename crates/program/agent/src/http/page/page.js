@@ -8,6 +8,7 @@ const TIMEOUT_MS = 5000;
 const MAX_ROWS = 200;
 const FAILURES_SHOWN_MS = 5 * 60 * 1000;
 const HIDDEN_LEADER = 'Voters that do not answer this candidate may have a leader.';
+const RESERVED = "Held on the former server of a voter's address. Stopping that server ends this.";
 
 const find = (id) => document.getElementById(id);
 
@@ -79,6 +80,7 @@ const whyEnded = ({ ended, by, exitCode, cutOff }, reason = ended) => {
 const holder = (voter, status) => {
   if (voter.holdsLeader) return [called(status.leader), 'name good'];
   if (!voter.reachable) return 'unknown';
+  if (voter.reserved) return ['somebody on the former server', 'bad'];
   if (voter.foreignKey) return ['another client', 'bad'];
   return status.leaderUnknown ? 'unknown' : 'nobody';
 };
@@ -190,10 +192,11 @@ const detail = ({ event, reason, term, leader }) => {
 // Renders the status of a single election.
 const showOne = (status) => {
   const { leader, leaderUnknown, voter: voters } = status;
-  const withoutLeader = leaderUnknown ? 'The leader is unknown' : 'Nobody leads';
+  const reserved = voters.some((voter) => voter.reserved);
+  const withoutLeader = leaderUnknown || reserved ? 'The leader is unknown' : 'Nobody leads';
   headline(leader ? `${called(leader)} leads` : withoutLeader, status.election);
   put(find('candidate'), `seen from ${status.identity} (${status.role})`);
-  put(find('problem'), lackOfQuorum(status) || (leaderUnknown && HIDDEN_LEADER) || workProblem(status));
+  put(find('problem'), lackOfQuorum(status) || (reserved && RESERVED) || (leaderUnknown && HIDDEN_LEADER) || workProblem(status));
   showPause(status.pause);
   const left = status.leaseRemainingMs;
   const silent = voters.filter((voter) => !voter.reachable && !voter.holdsLeader).length;
@@ -235,8 +238,9 @@ const showSet = (status) => {
   const { identity, elections } = status;
   const led = elections.filter((election) => election.role === 'leader').length;
   const paused = elections.filter((election) => election.phase === 'paused').length;
-  const unknown = elections.filter((election) => election.leaderUnknown).length;
-  const without = elections.filter((one) => !one.leader && !one.leaderUnknown && one.phase !== 'paused').length;
+  const isUnknown = (one) => one.leaderUnknown || (one.reserved && !one.leader);
+  const unknown = elections.filter(isUnknown).length;
+  const without = elections.filter((one) => !one.leader && !isUnknown(one) && one.phase !== 'paused').length;
   const others = paused ? `Paused: ${paused} of ${elections.length}` : 'Every election has a leader';
   const lacking = [
     without && `Without a leader: ${without} of ${elections.length}`,
@@ -246,7 +250,8 @@ const showSet = (status) => {
   put(find('candidate'), `seen from ${identity} (leads ${led} of ${elections.length})`);
   const unready = elections.filter((election) => !isWorking(election));
   const problem = unready.length ? `Work that is not ready: ${unready.length} of ${elections.length}` : '';
-  put(find('problem'), unknown ? HIDDEN_LEADER : problem);
+  const reserved = elections.some((election) => election.reserved);
+  put(find('problem'), (reserved && RESERVED) || (unknown ? HIDDEN_LEADER : problem));
   // Clear the single-election view, which an earlier process at this address may have filled.
   list([]);
   find('lease').hidden = true;
@@ -257,7 +262,7 @@ const showSet = (status) => {
   }, (name) => !unready.some((election) => election.leader?.identity === name), unknown > 0);
   const wanted = find('filter').value.toLowerCase();
   const leaderText = (one) => (isWorking(one) ? whole(one.leader) : `${whole(one.leader)}, work ${one.work}`);
-  const noLeaderText = (one) => (one.leaderUnknown ? 'unknown' : 'nobody');
+  const noLeaderText = (one) => (isUnknown(one) ? 'unknown' : 'nobody');
   const texts = (one) => [one.election, one.leader ? leaderText(one) : noLeaderText(one), one.phase];
   const found = elections.filter((one) => texts(one).some((text) => text.toLowerCase().includes(wanted)));
   found.sort((a, b) => order.compare(a.election, b.election));
