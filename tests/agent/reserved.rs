@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use quorate_testkit::candidate::{Launch, Voters, eventually};
+use quorate_testkit::candidate::{Launch, Voters, eventually, has_lease};
 use quorate_testkit::lease_client::Client;
 use quorate_testkit::process::quorate;
 use serde_json::json;
@@ -134,6 +134,20 @@ fn agent_explains_reserved_lock() {
         }
         eventually("the waiter logs", || agent.log().contains(&format!("the lock, which is {WORDS}")));
     }
+}
+
+#[test]
+fn reservation_completes_the_quorum_of_a_holder() {
+    let ttl = 10 * TTL;
+    let voters = Voters::warmed_up(3, ttl);
+    let agent = Launch::agent("holder", voters.urls(), ttl).start();
+    let client = Client::Tcp(agent.address);
+    let _lease = client.take(&json!({ "name": "orders", "waitMs": 50_000 }));
+    eventually("all voters have granted", || voters.servers.iter().all(has_lease));
+    reserve(&voters, "orders");
+    voters.servers[2].command(&["DEL", &lease_key("orders")]).unwrap();
+    let shown = client.send_request("GET", "/holder?name=orders", &[], b"");
+    assert_eq!(shown.body["holder"]["identity"], "holder", "{}", shown.text);
 }
 
 #[test]

@@ -157,9 +157,6 @@ impl HolderVotes {
             if let Some((_, holder, _)) = self.held.iter().find(completes) {
                 return Some(LockState::Held(holder.clone()));
             }
-            if list.is_quorum(self.foreign.with(unknown)) {
-                return None;
-            }
         }
         shares().all(|share| !list.is_quorum(share.with(unknown))).then_some(LockState::Free)
     }

@@ -84,7 +84,7 @@ impl SwitchoverQueue {
         election: &ElectionHandle,
         request: SwitchoverRequest,
     ) -> Result<SwitchoverPlan, SwitchoverError> {
-        let now = quorate_host::clock::now().at;
+        let now = clock::now().at;
         if election.is_reserved(now) && election.leader(now).is_none() {
             return Err(SwitchoverError::Reserved);
         }
