@@ -19,6 +19,7 @@ fn lease_key(name: &str) -> String {
 /// Reserves `name` at the first voter.
 pub fn reserve(voters: &Voters, name: &str) {
     voters.servers[0].command(&["SET", &lease_key(name), RESERVATION, "PX", "600000"]).unwrap();
+    voters.servers[0].command(&["HSET", "quorate:reserved", "600000", name]).unwrap();
 }
 
 fn end_reservation(voters: &Voters, name: &str) {

@@ -73,7 +73,7 @@ local function election(index)
     error(lease.err)
   end
   local is_ours = type(lease) == 'string' and string.find(lease, '^quorate2?:')
-  -- As in records.lua.
+  -- As in reservations.lua.
   local is_reserved = type(lease) == 'string' and string.find(lease, '^held at %d+ by ') and redis.call('PTTL', KEYS[index + 1]) >= 0
   return record, record_stamp, not lease and 'free' or is_ours and 'ours' or is_reserved and 'reserved' or 'foreign'
 end

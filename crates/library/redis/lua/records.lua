@@ -102,11 +102,4 @@ function records.classify_lease_key(request, record)
   return 'foreign'
 end
 
--- Whether the lease key is the reservation of a holder on the former server of this voter's address. Only polls ask, to report
--- it: for the rules such a key is foreign. A key without a ttl was not written by Quorate.
-function records.is_reserved(request)
-  local value = redis.pcall('GET', request.lease_key)
-  return type(value) == 'string' and string.find(value, '^held at %d+ by ') and redis.call('PTTL', request.lease_key) >= 0
-end
-
 return records

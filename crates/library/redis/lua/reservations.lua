@@ -9,6 +9,11 @@ function reservations.parse(value)
   return string.match(type(value) == 'string' and value or '', '^held at (%d+) by (.*)')
 end
 
+-- Whether the lease key is a reservation. A key without a ttl was not written by Quorate.
+function reservations.is_reserved(request)
+  return reservations.parse(redis.pcall('GET', request.lease_key)) and redis.call('PTTL', request.lease_key) >= 0
+end
+
 -- `record` and `key` are nil if the memory is lost. `origin` is the instance on the caller's server. The caller has known
 -- this server for `known_for` ms. With a `channel`, the response says whether anybody waits for the name.
 function reservations.reserve(request, record, key, ballot, ttl, origin, known_for, is_renewal, channel)

@@ -54,7 +54,7 @@ local function answer(kind, old_key, lease_key, record_field, marks_field, group
     if kind == 'reserve' then
       return reservations.reserve(request, nil, nil, ...)
     elseif kind ~= 'observe' or is_read_only then
-      return is_read_only and records.is_reserved(request) and 'amnesia\treserved' or 'amnesia'
+      return is_read_only and reservations.is_reserved(request) and 'amnesia\treserved' or 'amnesia'
     end
     binding.begin_memory(proposal)
     request.is_lost = false

@@ -152,25 +152,41 @@ impl Admin<'_> {
     /// Scans the server's keys for the names of elections. Stops early after `limit`, or if a page fails, as
     /// it does without permission for `SCAN`.
     pub async fn scan_election_names(self, limit: Duration) -> ScannedElections {
-        // `[nr]` matches `notes` and `record`, and skips the lease keys, which may be far more numerous.
-        self.scan_names("{*}:[nr]*", election_of, limit).await
+        let mut elections = BTreeSet::new();
+        let scanning = async {
+            let mut cursor = "0".to_owned();
+            loop {
+                // `[nr]` matches `notes` and `record`, and skips the lease keys, which may be far more
+                // numerous.
+                let page = self.voter.with_connection(self.timeout, async |connection| {
+                    connection.scan_keys_with_prefix(self.scope.prefix(), "{*}:[nr]*", &cursor).await
+                });
+                let Ok((next, keys)) = page.await else { return false };
+                elections.extend(keys.iter().filter_map(|key| election_of(key)));
+                if next == "0" {
+                    return true;
+                }
+                cursor = next;
+            }
+        };
+        let is_complete = tokio::time::timeout(limit, scanning).await.unwrap_or(false);
+        ScannedElections { elections, is_complete }
     }
 
-    /// The names that are held on the former server of this voter's address. A reserved name may have nothing
-    /// but its lease key, so this reads the `known` names, the scope's election, and the lease keys that a scan
-    /// finds within the request timeout. The scan needs permission for `SCAN`. Writes nothing.
+    /// Names that are held on the former server of this voter's address: at least one if there is any, and all
+    /// that are `known` or the scope's election. Writes nothing.
     ///
     /// # Errors
     ///
-    /// Fails if a request other than the scan fails.
+    /// Fails if the voter does not respond. A user without the right to `HSCAN` finds only the given names.
     pub async fn reserved_names(self, known: &[&str]) -> Result<Vec<String>, VoterError> {
-        let scanned = self.scan_names("{*}:lease", names::leased_name_of, self.timeout).await.elections;
-        let names: BTreeSet<&str> = scanned
-            .iter()
-            .map(String::as_str)
-            .chain(known.iter().copied())
-            .chain([self.scope.election()])
-            .collect();
+        let key = self.scope.reservations_key();
+        let latest =
+            self.collect_scan_pages(async |connection, cursor| connection.fields(&key, cursor).await);
+        let latest = latest.await.unwrap_or_default();
+        let listed = latest.iter().skip(1).step_by(2).map(String::as_str);
+        let names: BTreeSet<&str> =
+            listed.chain(known.iter().copied()).chain([self.scope.election()]).collect();
         let mut reserved = Vec::new();
         for page in Vec::from_iter(names).chunks(ELECTIONS_PER_SCRIPT) {
             let response = self.run_admin(&SURVEY, page, &["0"]).await?;
@@ -180,31 +196,6 @@ impl Admin<'_> {
             reserved.extend(found.map(|(&name, _)| name.to_owned()));
         }
         Ok(reserved)
-    }
-
-    async fn scan_names(
-        self,
-        pattern: &str,
-        name_of: fn(&str) -> Option<String>,
-        limit: Duration,
-    ) -> ScannedElections {
-        let mut elections = BTreeSet::new();
-        let scanning = async {
-            let mut cursor = "0".to_owned();
-            loop {
-                let page = self.voter.with_connection(self.timeout, async |connection| {
-                    connection.scan_keys_with_prefix(self.scope.prefix(), pattern, &cursor).await
-                });
-                let Ok((next, keys)) = page.await else { return false };
-                elections.extend(keys.iter().filter_map(|key| name_of(key)));
-                if next == "0" {
-                    return true;
-                }
-                cursor = next;
-            }
-        };
-        let is_complete = tokio::time::timeout(limit, scanning).await.unwrap_or(false);
-        ScannedElections { elections, is_complete }
     }
 
     /// Counts the connections that are subscribed to the releases of these elections. Each candidate

@@ -115,6 +115,12 @@ impl Scope {
         self.keys.memory().strip_suffix("memory").unwrap_or_default()
     }
 
+    /// The key of the hash that has, for each TTL, the name that was reserved last. That reservation ends last, so
+    /// operators' commands can tell whether there is any, without a scan.
+    pub(super) fn reservations_key(&self) -> String {
+        format!("{}reserved", self.prefix())
+    }
+
     /// A key of an election, as [`Self::new`] makes it.
     pub(super) fn key(&self, election: &str, what: &str) -> String {
         format!("{}{{{}}}:{what}", self.prefix(), naming::escape_for_key(election))

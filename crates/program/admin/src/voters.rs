@@ -205,8 +205,8 @@ impl VoterClients {
         reports
     }
 
-    /// The names that one of these `voters` shows as held on the former server of its address. Without
-    /// `+scan`, only the configured election and the `known` names are found. A voter that fails shows none.
+    /// Names that one of these `voters` shows as held on the former server of its address: at least one if there is
+    /// any, and all that are `known` or configured. A voter that fails shows none.
     pub(crate) async fn reserved_names(&self, voters: VoterSet, known: &[&str]) -> Vec<String> {
         let asked = voters.iter().filter_map(|voter| self.all.get(voter));
         let found =

@@ -21,11 +21,6 @@ pub(super) fn election_of(key: &str) -> Option<String> {
     (what.starts_with("notes:") || what == format_1::KEY_SUFFIX).then(|| naming::unescape_from_key(name))
 }
 
-/// Extracts the name from a key of the form `{NAME}:lease`. `key` comes without the key prefix.
-pub(super) fn leased_name_of(key: &str) -> Option<String> {
-    Some(naming::unescape_from_key(key.strip_prefix('{')?.strip_suffix("}:lease")?))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -70,6 +70,7 @@ async fn reserve(other: &OtherServer, claim: &Claim) -> Option<Response> {
     let text = other.connection.reserve(scope, *list, arguments).await.ok()?;
     Some(match text.split('\t').collect::<Vec<_>>()[..] {
         ["reserved", ready, waiters] => {
+            other.connection.note_reservation(scope, *ttl).await;
             Response::Reserved { ready: ready.parse().ok(), has_waiters: waiters == "1" }
         }
         ["taken"] => Response::Taken,

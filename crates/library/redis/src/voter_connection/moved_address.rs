@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use quorate_proto::{ListVersion, whole_ms};
+use futures_util::future::join;
+use quorate_proto::{ListVersion, MAX_TTL, whole_ms};
 use redis::{Value, cmd};
 
 use super::{OPERATIONS, VoterConnection};
@@ -14,6 +15,16 @@ impl VoterConnection {
     pub(crate) async fn take_turn(&self, key: &str, turn: Duration) -> bool {
         let reply = self.send(cmd("SET").arg(&[key, "1", "NX", "PX"]).arg(whole_ms(turn))).await;
         !matches!(reply, Ok(Value::Nil))
+    }
+
+    /// Notes a reservation under [`Scope::reservations_key`]. Errors are ignored, because no holder relies on the note.
+    pub(crate) async fn note_reservation(&self, scope: &Scope, ttl: Duration) {
+        let key = scope.reservations_key();
+        let _ = join(
+            self.send(cmd("HSET").arg(&key).arg(whole_ms(ttl)).arg(scope.election())),
+            self.send(cmd("PEXPIRE").arg(&key).arg(whole_ms(MAX_TTL))),
+        )
+        .await;
     }
 
     /// Runs `reserve` of `reservations.lua` with its own arguments, and returns its response.

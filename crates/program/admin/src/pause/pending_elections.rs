@@ -128,9 +128,14 @@ impl PendingElections {
         self.has_listing_failed = names.is_none();
         if let Some(mut names) = names {
             self.remaining_listings = self.remaining_listings.saturating_sub(1);
-            // A reserved name may have no record. The last listing suffices, and finds few other lease keys.
+            // A reserved name may have no record. The last listing suffices.
             if self.covers_all_elections && self.remaining_listings == 0 {
-                names.extend(client.voters.reserved_names(client.poll().await.answering, &[]).await);
+                let reserved = client.voters.reserved_names(client.poll().await.answering, &[]).await;
+                // The voters show only some reserved names, so list again until they show none.
+                if !reserved.is_empty() {
+                    self.remaining_listings = 1;
+                }
+                names.extend(reserved);
             }
             self.elections = names.into_iter().map(|name| (name, ElectionState::Free)).collect();
         }
