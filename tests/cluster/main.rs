@@ -34,6 +34,7 @@ mod server_process;
 mod sidecar;
 mod standbys;
 mod two_clusters;
+mod two_releases;
 mod upkeep;
 mod voter_change;
 mod watch;

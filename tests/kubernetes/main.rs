@@ -6,6 +6,7 @@
 mod controller;
 mod fenced;
 mod injector;
+mod namesakes;
 mod namespace;
 mod outage;
 mod publishers;

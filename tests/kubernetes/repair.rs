@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::namespace::{ALL_PUBLISHERS, ROLE_LABEL, TTL, TestNamespace, annotation};
 
 /// Newer than any term of a test.
-const FUTURE_TERM: u64 = 9_007_199_254_740_000;
+pub const FUTURE_TERM: u64 = 9_007_199_254_740_000;
 
 #[test]
 fn successor_removes_label_of_crashed_leader_and_records_term() {

@@ -54,6 +54,7 @@ pub use self::history::query::{
     replicate as replicate_history,
 };
 pub use self::node::{ElectionSet, JoinedElection, Node};
+pub use self::notes::digest::Digest;
 pub use self::notes::store::NoteStore;
 pub use self::operator_requests::store::{ReplaceOutcome, RequestStore, StoredPause};
 pub use self::operator_requests::{MAX_PAUSES, OperatorRequests, PauseRequest, Switchover, SwitchoverCause};

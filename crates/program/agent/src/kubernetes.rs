@@ -18,6 +18,7 @@ mod pod;
 mod publishers;
 mod reconcile;
 mod retry_after;
+mod voter_fingerprint;
 
 use std::io;
 use std::rc::Rc;
@@ -36,6 +37,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use api_client::ApiClient;
 use events::{EventRecorder, write_events};
 use publishers::publish;
+use voter_fingerprint::VoterFingerprint;
 
 /// Withdrawing the published leadership waits for the API server for `ttl / CLOSE_TIMEOUT_TTL_DIVISOR`, and
 /// at most [`MAX_CLOSE_TIMEOUT`]. The wait is ten times what a healthy API server needs, and short compared
@@ -62,6 +64,7 @@ struct PublisherContext {
     pod: PodInfo,
     /// The name of the election, or of the set.
     election: String,
+    voters: VoterFingerprint,
     identity: String,
     ttl: Duration,
     recorder: EventRecorder,
@@ -106,13 +109,22 @@ impl KubernetesThread {
             thread_exit,
         };
 
+        let voters =
+            VoterFingerprint::new(&config.key_prefix, config.voters.iter().map(|voter| &voter.endpoint));
         let revision = directory.revision();
         thread::start("quorate-kube", DeadlineTimer::new, move |runtime, alarm| {
             let server = ApiClient::new(metrics_sink);
             let election = info.election;
             let identity = info.identity;
-            let context =
-                Rc::new(PublisherContext { server, pod, election, identity, ttl: info.ttl, recorder });
+            let context = Rc::new(PublisherContext {
+                server,
+                pod,
+                election,
+                voters,
+                identity,
+                ttl: info.ttl,
+                recorder,
+            });
             let publishing = single.map(|handle| {
                 publish(Rc::clone(&context), publishers, handle, received, alarm, &shutdown_guard)
             });

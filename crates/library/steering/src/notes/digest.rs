@@ -4,10 +4,12 @@ use serde::{Deserialize, Serialize};
 
 /// 48 bits of a name's FNV-1a hash, which JSON carries exactly. Only a handful of names are ever compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Digest(u64);
+pub struct Digest(u64);
 
 impl Digest {
-    pub(crate) fn of(name: &str) -> Self {
+    /// The digest of `name`, which is the same in every version.
+    #[must_use]
+    pub fn of(name: &str) -> Self {
         Self::from_bytes(name.as_bytes())
     }
 

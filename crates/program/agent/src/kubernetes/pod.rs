@@ -2,9 +2,9 @@
 //! annotation.
 //!
 //! Both go through `pods/status`, which takes labels and annotations but no spec, so that this permission
-//! cannot change what runs. Two annotations next to the label name its election and term. A leader removes
-//! the label from every pod that has it with an older term, and writes its own term there, which a deposed
-//! leader in that pod finds when it wakes up.
+//! cannot change what runs. Annotations next to the label name its election, voters and term. A leader
+//! removes the label from every pod that has it with an older term of the same election, and writes its own
+//! term there, which a deposed leader in that pod finds when it wakes up.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -35,8 +35,16 @@ const MAX_LIST_REFUSALS: u32 = 3;
 type PodMetadata = PartialObjectMeta<Pod>;
 
 enum PodField {
-    Label { key: String, term_key: String, election_key: String },
+    Label(LabelKeys),
     DeletionCost,
+}
+
+/// The keys of the leader label and of the annotations that describe it.
+struct LabelKeys {
+    label: String,
+    term: String,
+    election: String,
+    voters: String,
 }
 
 pub(super) struct PodPublisher {
@@ -56,9 +64,12 @@ impl PodPublisher {
         key: String,
         lease: watch::Receiver<DesiredState>,
     ) -> Self {
-        let term_key = format!("{key}-term");
-        let election_key = format!("{key}-election");
-        let kind = PodField::Label { key, term_key, election_key };
+        let kind = PodField::Label(LabelKeys {
+            term: format!("{key}-term"),
+            election: format!("{key}-election"),
+            voters: format!("{key}-voters"),
+            label: key,
+        });
         Self { context, kind, observed: None, list_refusals: 0, lease: Some(lease) }
     }
 
@@ -92,12 +103,11 @@ impl PodPublisher {
 
     async fn reconcile_own_pod(&mut self, desired: DesiredState) -> Result<(), RequestError> {
         let cached = match self.kind {
-            PodField::Label { .. } => self.observed.take(),
+            PodField::Label(_) => self.observed.take(),
             // Read the pod again, because writing the label has changed its resource version.
             PodField::DeletionCost => None,
         };
-        let change =
-            |observed: &ObjectMeta| self.kind.needed_patch(observed, &self.context.election, desired);
+        let change = |observed: &ObjectMeta| self.kind.needed_patch(observed, &self.context, desired);
         let write =
             async |observed: &ObjectMeta, change| self.write(&self.context.pod.name, observed, change).await;
         self.observed = Some(read_modify_write(cached, async || self.read().await, change, write).await?);
@@ -106,7 +116,8 @@ impl PodPublisher {
 
     /// Removes the label from every other pod that has it for this election with an older term.
     async fn remove_stale_labels(&self, term: Term) -> Result<(), RequestError> {
-        let PodField::Label { key, term_key, election_key } = &self.kind else { return Ok(()) };
+        let PodField::Label(keys) = &self.kind else { return Ok(()) };
+        let LabelKeys { label: key, term: term_key, .. } = keys;
         let PublisherContext { server, pod, election, recorder, .. } = &*self.context;
         let selector = ListParams::default().labels(&format!("{key}={LEADER_LABEL_VALUE}"));
         let list =
@@ -115,8 +126,7 @@ impl PodPublisher {
         for other in server.send_request(list).await?.items {
             let meta = other.metadata;
             let name = meta.name.clone().unwrap_or_default();
-            let is_ours = map_value(meta.annotations.as_ref(), election_key) == Some(election);
-            if name == pod.name || !is_ours {
+            if name == pod.name || !keys.is_same_election(&meta, &self.context) {
                 continue;
             }
             match term_of(&meta, term_key) {
@@ -145,7 +155,7 @@ impl PodPublisher {
 impl Publisher for PodPublisher {
     fn publisher_name(&self) -> PublisherName {
         match self.kind {
-            PodField::Label { .. } => PublisherName::PodLabel,
+            PodField::Label(_) => PublisherName::PodLabel,
             PodField::DeletionCost => PublisherName::PodDeletionCost,
         }
     }
@@ -190,15 +200,33 @@ impl Publisher for PodPublisher {
     }
 }
 
+impl LabelKeys {
+    /// Whether the pod's label and term belong to this candidate's election.
+    fn is_same_election(&self, pod: &ObjectMeta, context: &PublisherContext) -> bool {
+        let annotation = |key| map_value(pod.annotations.as_ref(), key);
+        annotation(&self.election) == Some(&context.election)
+            && !context.voters.is_foreign(annotation(&self.voters))
+    }
+
+    /// The metadata patch that sets the label to `value` or removes it, with all annotations.
+    fn patch(&self, value: Option<&str>, term: Term, context: &PublisherContext) -> Value {
+        json!({"labels": {&self.label: value}, "annotations": {
+            &self.term: term.to_string(),
+            &self.election: context.election,
+            &self.voters: context.voters.annotation(),
+        }})
+    }
+}
+
 impl PodField {
     /// The metadata patch for this pod; `None` if no write is needed.
     fn needed_patch(
         &self,
         observed: &ObjectMeta,
-        election: &str,
+        context: &PublisherContext,
         desired: DesiredState,
     ) -> Result<Option<Value>, RequestError> {
-        let Self::Label { key, term_key, election_key } = self else {
+        let Self::Label(keys) = self else {
             let is_set =
                 map_value(observed.annotations.as_ref(), DELETION_COST) == Some(LEADER_DELETION_COST);
             return Ok(match desired {
@@ -210,9 +238,11 @@ impl PodField {
             });
         };
 
+        let key = &keys.label;
         let is_set = map_value(observed.labels.as_ref(), key) == Some(LEADER_LABEL_VALUE);
-        let annotated_election = map_value(observed.annotations.as_ref(), election_key);
-        if is_set && annotated_election.is_some_and(|annotated_election| annotated_election != election) {
+        // Compare only the names here. Other voters on this pod are those from before a restart of its container.
+        let annotated_election = map_value(observed.annotations.as_ref(), &keys.election);
+        if is_set && annotated_election.is_some_and(|name| name != context.election) {
             let annotated_election = annotated_election.unwrap_or_default();
             let message = format!(
                 "the election {annotated_election} marks this pod with {key} too: give each its own gates.podLabel.key"
@@ -220,21 +250,18 @@ impl PodField {
             return Err(RequestError::new(PublisherErrorKind::Foreign, message));
         }
 
-        let newest = if annotated_election == Some(election) { term_of(observed, term_key) } else { None };
+        let newest = term_of(observed, &keys.term).filter(|_| keys.is_same_election(observed, context));
         match desired {
             DesiredState::Leader(term) => match newest {
                 Some(newer) if newer > term => Err(newer_term_error("this pod", newer, term)),
                 Some(same) if same == term && is_set => Ok(None),
-                Some(_) | None => Ok(Some(json!({"labels": {key: LEADER_LABEL_VALUE},
-                    "annotations": {term_key: term.to_string(), election_key: election}}))),
+                Some(_) | None => Ok(Some(keys.patch(Some(LEADER_LABEL_VALUE), term, context))),
             },
             DesiredState::NotLeader(None) => Ok(is_set.then(|| json!({"labels": {key: null}}))),
             // Write the term even if there is no label to remove. That changes the resource version, so a
             // delayed request to set the label fails.
             DesiredState::NotLeader(Some(term)) if is_set || newest < Some(term) => {
-                let newest = newest.unwrap_or_default().max(term);
-                Ok(Some(json!({"labels": {key: null},
-                    "annotations": {term_key: newest.to_string(), election_key: election}})))
+                Ok(Some(keys.patch(None, newest.unwrap_or_default().max(term), context)))
             }
             DesiredState::NotLeader(Some(_)) => Ok(None),
         }
