@@ -64,7 +64,8 @@ pub(super) struct InjectArguments {
     /// Set the number of pods. With one, there is no standby to take over. After --remove, all of them work
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..))]
     replicas: Option<u16>,
-    /// Change only this workload. May be repeated [default: all]
+    /// Change only this workload. May be repeated. In mode exec, several workloads need this flag, unless each
+    /// has the label quorate.dev/inject: enabled or is injected already [default: all]
     #[arg(long, value_name = "[KIND/]NAME")]
     only: Vec<String>,
     #[arg(long, help = format!("Quorate's image [default: {}]", default_image()), value_parser = image)]
@@ -95,7 +96,8 @@ pub(super) struct InjectArguments {
     #[arg(long, value_enum, value_name = "WHO")]
     readiness: Option<ReadinessFlag>,
     /// Which pods get requests. leader: the leader labels its pod, a Role permits that, and the Services and
-    /// monitors in the input leave the standbys out. All pods stay Ready, so rollouts finish [default: all]
+    /// monitors in the input leave the standbys out. All pods stay Ready, so rollouts finish. If a
+    /// Service in the input would reach idle standbys, give this flag or --readiness [default: all]
     #[arg(long, value_enum, value_name = "WHO")]
     traffic: Option<TrafficFlag>,
     /// The name of the election. Begin it with `$(POD_NAMESPACE)/`, so that a copy in another namespace has

@@ -104,7 +104,7 @@ fn suggested_command_omits_invalid_or_harmful_flags() {
     let mut namesake = deployment("a", 5);
     namesake["metadata"]["namespace"] = "other".into();
     for input in [labelled, running, json!([deployment("a", 1), namesake])] {
-        assert_eq!(suggested_command(&run(&input, &[])), None, "{input}");
+        assert_eq!(suggested_command(&run(&input, &["--only=a", "--traffic=all"])), None, "{input}");
     }
     let injected = serde_json::from_slice(&run(&served, &["--readiness=leader"]).stdout).unwrap();
     assert_eq!(
@@ -134,8 +134,10 @@ fn leader_readiness_adds_argo_annotation_reversibly() {
 #[test]
 fn host_network_port_conflict_gets_warning() {
     let mut both = json!([deployment("a", 2), deployment("b", 2)]);
-    let warnings =
-        |input: &Value, flags: &[&str]| stderr_text(&run(input, flags)).matches("its own --port").count();
+    let report = |input: &Value, flags: &[&str]| {
+        stderr_text(&run(input, &[&["--only=a", "--only=b"], flags].concat()))
+    };
+    let warnings = |input: &Value, flags: &[&str]| report(input, flags).matches("its own --port").count();
     assert_eq!((warnings(&both, &[]), warnings(&both, &["--port=9800"])), (0, 0));
     for index in 0..2 {
         both[index]["spec"]["template"]["spec"]["hostNetwork"] = true.into();
@@ -143,9 +145,6 @@ fn host_network_port_conflict_gets_warning() {
     for mode in ["--mode=exec", "--mode=sidecar", "--agent"] {
         assert_eq!(warnings(&both, &[mode]), 2, "{mode}");
     }
-    assert!(
-        stderr_text(&run(&both, &["--port=9800"]))
-            .contains("deployment/a also has hostNetwork and port 9800")
-    );
-    assert_eq!(warnings(&both, &["--port=9800", "--only=b"]), 0);
+    assert!(report(&both, &["--port=9800"]).contains("deployment/a also has hostNetwork and port 9800"));
+    assert!(!stderr_text(&run(&both, &["--port=9800", "--only=b"])).contains("its own --port"));
 }

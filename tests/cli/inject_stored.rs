@@ -37,7 +37,7 @@ fn remove_restores_original_of_each_version() {
 
 #[test]
 fn new_injection_replaces_that_of_each_version() {
-    let flags = ["--release=leader", "--only=deployment/billing", "--replicas=2"];
+    let flags = ["--release=leader", "--only=deployment/billing", "--replicas=2", "--traffic=all"];
     let billing = |name| objects(&succeeded(inject(&fixture(name), &flags)).stdout).remove(0);
     for version in VERSIONS {
         assert_eq!(billing(version), billing("original"), "{version}");

@@ -10,6 +10,7 @@ mod documented;
 mod former_voters;
 mod inject;
 mod inject_advice;
+mod inject_choices;
 mod inject_once;
 mod inject_replicas;
 mod inject_stored;

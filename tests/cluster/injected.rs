@@ -154,7 +154,8 @@ fn jobs_and_leader_readiness_rollouts_complete() {
     }
     let [deployment, daemons, set] =
         ["Deployment", "DaemonSet", "StatefulSet"].map(|kind| workload(kind, &kind.to_lowercase()));
-    inject(&format!("echo '{deployment} {daemons} {set}'"), "--readiness leader");
+    let all = "--only deployment --only daemonset --only statefulset";
+    inject(&format!("echo '{deployment} {daemons} {set}'"), &format!("--readiness leader {all}"));
     let until_one_is_ready = |is_sidecar: bool| {
         for app in ["deployment", "daemonset", "statefulset"] {
             eventually(&format!("{app}: two new pods, of which one is Ready"), TEST_TIMEOUT, || {

@@ -68,6 +68,10 @@ impl SettingsSource for FlagSettingsSource<'_> {
     fn reuses_values(&self) -> bool {
         self.arguments.reuse_values
     }
+
+    fn is_routing_unspecified(&self) -> bool {
+        self.arguments.traffic.is_none() && self.arguments.readiness.is_none()
+    }
 }
 
 impl InjectArguments {

@@ -9,6 +9,7 @@ use serde_json::Value;
 use crate::image::RecordedImage;
 use crate::neighbours::Neighbours;
 use crate::record::InjectionRecord;
+use crate::standbys::services::refuse_idle_endpoints;
 use crate::standbys::{InjectionTool, Standbys};
 use crate::workload::Workload;
 use crate::{
@@ -96,6 +97,9 @@ impl<'a> Injection<'a> {
 
         let services = &self.neighbours.services(workload);
         let standbys = Standbys { workload, record: &record, neighbours: self.neighbours, services };
+        if former.is_none() && self.source.is_routing_unspecified() {
+            refuse_idle_endpoints(&standbys, &self.neighbours.workloads)?;
+        }
         let tool = InjectionTool::InjectCommand { is_live: before.is_live() };
         standbys.advise(&settings, tool, Some(&self.neighbours.workloads), report);
         retain_applicable_advice(original, &known, report);

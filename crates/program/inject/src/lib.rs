@@ -27,6 +27,7 @@ mod refusal;
 mod replicas;
 mod report;
 mod rollout;
+mod selection;
 mod settings;
 mod skip_reason;
 mod standbys;
@@ -103,6 +104,17 @@ pub enum Error {
         /// The kinds and names of the workloads in the input.
         found: Vec<String>,
     },
+    /// The workloads with these kinds and names would all become singletons, and not each of them is chosen.
+    #[error(
+        "the input has {} workloads, and each would work in only one pod. To inject all of them, which keeps the \
+         output of earlier versions, give:\n  --only {}\n\
+         Leave out each workload that must work in all its pods, such as a web server or a database.\n\
+         If you leave out one that runs injected, all its replicas start as plain workers \
+         (docs/kubernetes/install.md#pods-without-a-candidate-all-work).",
+        .0.len(),
+        .0.join(" --only ")
+    )]
+    UnchosenWorkloads(Vec<String>),
     /// `--container` names a container that no workload has.
     #[error("--container {0}: no workload in the input has this container")]
     UnknownContainer(String),
@@ -124,6 +136,7 @@ pub fn needed_images(
     only: &[String],
     source: &dyn SettingsSource,
 ) -> Result<BTreeSet<String>, Error> {
+    selection::refuse_unchosen_workloads(manifests, only, source)?;
     let mut images = BTreeSet::new();
     edit_workloads(manifests, only, false, &Neighbours::default(), |workload, _| {
         let mut original = workload.clone();
@@ -144,8 +157,10 @@ pub fn needed_images(
 ///
 /// # Errors
 ///
-/// The input is not a list of manifests, or a flag is missing or does not fit.
+/// The input is not a list of manifests, a flag is missing or does not fit, or several workloads would become
+/// singletons without being chosen.
 pub fn inject(manifests: &str, only: &[String], source: &dyn SettingsSource) -> Result<Output, Error> {
+    selection::refuse_unchosen_workloads(manifests, only, source)?;
     let neighbours = Neighbours::of(manifests, |workload| {
         is_selected(workload, only) && SkipReason::of(workload, only) == Ok(None)
     })?;

@@ -75,6 +75,17 @@ pub enum Refusal {
         "the existing pods have no candidate, and with --replicas more pods would work at once than do now: {remedy}"
     )]
     MoreOldPods { remedy: String },
+    #[error(
+        "{} would send requests to standbys, in which the work does not run. Give one of these flags:\n  \
+         --traffic all keeps the output of earlier versions: requests that reach a standby fail.\n  \
+         --traffic leader sends requests only to the leader. A leader that runs already needs its label first: \
+         `{label_command}`.{}\n  \
+         --readiness leader makes only the leader Ready, so `kubectl rollout status` and `helm --wait` may time out.\n\
+         More: docs/kubernetes/readiness-and-traffic.md",
+        services.join(" and "),
+        obstacles.iter().flat_map(|obstacle| ["\n    With that flag, ", obstacle, "."]).collect::<String>()
+    )]
+    IdleEndpoints { services: Vec<String>, label_command: String, obstacles: Vec<String> },
     #[error(transparent)]
     Command(#[from] CommandError),
     #[error(transparent)]

@@ -71,6 +71,11 @@ pub trait SettingsSource {
     fn reuses_values(&self) -> bool {
         false
     }
+
+    /// Whether the settings' `traffic` and `readiness` are only defaults, because the user has given neither.
+    fn is_routing_unspecified(&self) -> bool {
+        false
+    }
 }
 
 /// Where the candidates find their voters.

@@ -55,22 +55,15 @@ impl SkipReason {
 
     /// The reason to skip the workload unless `--only` names it, if there is such a reason.
     fn unless_named(workload: &Workload) -> Option<Self> {
-        let places = [workload.metadata(), workload.template().metadata()];
-        let is_set = |read: fn(Metadata<'_>) -> Option<&str>, setting: &str| {
-            places.into_iter().filter_map(read).any(|value| value.trim().eq_ignore_ascii_case(setting))
-        };
-        let has_annotation = |setting| is_set(|metadata| metadata.annotation(INJECT_KEY), setting);
-        let has_label = |setting| is_set(|metadata| metadata.label(INJECT_KEY), setting);
-
         if workload.metadata().has_controller() {
             Some(Self::Controlled)
         } else if has_record(workload) {
             None
-        } else if has_annotation("disabled") {
+        } else if has_annotation(workload, "disabled") {
             Some(Self::DisabledByAnnotation)
-        } else if has_label("disabled") {
+        } else if has_label(workload, "disabled") {
             Some(Self::DisabledByLabel)
-        } else if has_label("enabled") || has_annotation("enabled") {
+        } else if has_opted_in(workload) {
             None
         } else if workload.metadata().annotation("helm.sh/hook").is_some() {
             Some(Self::HelmHook)
@@ -80,7 +73,26 @@ impl SkipReason {
     }
 }
 
-fn has_record(workload: &Workload) -> bool {
+/// Whether the workload asks for a candidate by its label or annotation.
+pub(crate) fn has_opted_in(workload: &Workload) -> bool {
+    has_label(workload, "enabled") || has_annotation(workload, "enabled")
+}
+
+fn has_label(workload: &Workload, setting: &str) -> bool {
+    has_setting(workload, |metadata| metadata.label(INJECT_KEY), setting)
+}
+
+fn has_annotation(workload: &Workload, setting: &str) -> bool {
+    has_setting(workload, |metadata| metadata.annotation(INJECT_KEY), setting)
+}
+
+/// Whether `read` finds `setting` in the metadata of the workload or of its pod template.
+fn has_setting(workload: &Workload, read: fn(Metadata<'_>) -> Option<&str>, setting: &str) -> bool {
+    let places = [workload.metadata(), workload.template().metadata()];
+    places.into_iter().filter_map(read).any(|value| value.trim().eq_ignore_ascii_case(setting))
+}
+
+pub(crate) fn has_record(workload: &Workload) -> bool {
     workload.template().metadata().has_annotation(RECORD_ANNOTATION)
 }
 

@@ -3,14 +3,14 @@
 
 mod network_policies;
 pub(crate) mod scrapes;
+pub(crate) mod services;
 mod volumes;
 
 use serde_json::Value;
 
-use crate::candidate::leader_label::{DEFAULT_LABEL_KEY, LEADER_LABEL_VALUE};
 use crate::candidate::{CONTAINER_AND_PORT_NAME, PROGRAM_PATH};
 use crate::neighbours::Neighbours;
-use crate::pod_group::{self, PodGroup};
+use crate::pod_group::PodGroup;
 use crate::record::InjectionRecord;
 use crate::views::{Autoscaler, Container, ContainerPort, Resource, Service};
 use crate::workload::Workload;
@@ -61,14 +61,13 @@ impl Standbys<'_> {
             volumes::warn(self, report);
         }
 
-        // With a range of elections, every pod leads some of them, so no pod is a pure standby.
-        if self.record.election.contains('{') {
+        if self.has_election_set() {
             return;
         }
         // With --traffic leader, `quorate inject` itself adjusts the Services and monitors in its input.
         let adjusts_services = self.record.leader_label.is_some() && tool != InjectionTool::Injector;
         if !adjusts_services && settings.readiness == Readiness::Candidate {
-            self.warn_of_services(tool, groups, report);
+            services::warn(self, tool, groups, report);
         }
         if self.are_idle() {
             if !adjusts_services {
@@ -83,6 +82,11 @@ impl Standbys<'_> {
         let mut options = fields::strings(self.work_container().command()).take_while(|word| *word != "--");
         options.next() == Some(PROGRAM_PATH)
             && !options.any(|word| word.split('=').next() == Some("--promote"))
+    }
+
+    /// Whether the pods have a range of elections. Every pod then leads some, so no pod is a pure standby.
+    fn has_election_set(&self) -> bool {
+        self.record.election.contains('{')
     }
 
     fn work_container(&self) -> Container<'_> {
@@ -143,61 +147,6 @@ impl Standbys<'_> {
     fn advise_leader_label(&self, report: &mut Report) {
         if self.are_idle() && self.record.leader_label.is_none() {
             report.advice.insert(Advice::TrafficToLeader);
-        }
-    }
-
-    /// The pod groups as they will be after the rollout, when this workload's leader sets the label `key`.
-    fn groups_after_rollout(&self, groups: &[PodGroup], key: &str) -> Vec<PodGroup> {
-        let mut own = PodGroup::of(self.workload);
-        own.leader_label = Some(key.to_owned());
-        let names = [own.workload.clone(), PodGroup::of_pod(self.workload.template().raw()).workload];
-        groups.iter().filter(|group| !names.contains(&group.workload)).cloned().chain([own]).collect()
-    }
-
-    fn warn_of_services(&self, tool: InjectionTool, groups: Option<&[PodGroup]>, report: &mut Report) {
-        let has_label = self.record.leader_label.is_some();
-        let key = self.record.leader_label.as_deref().unwrap_or(DEFAULT_LABEL_KEY);
-        let remedy = if tool == InjectionTool::Injector {
-            let first = if has_label { "" } else { "give --traffic leader, and " };
-            let caveat = if groups.is_some() { "" } else { ", unless it also selects other workloads" };
-            format!("{first}after the rollout add {key}: {LEADER_LABEL_VALUE} to its selector{caveat}")
-        } else {
-            "give --traffic leader".to_owned()
-        };
-
-        let is_only_for_candidate = |service: &Service| {
-            !service.ports().is_empty()
-                && service.ports().all(|port| self.is_candidates_port(port.pod_port()))
-        };
-        // Skip Services that already select the leader label, as Services that the injector reads from the
-        // cluster may.
-        let is_narrowed = |service: &Service| has_label && service.selector()[key] == LEADER_LABEL_VALUE;
-        let Self { services, .. } = self;
-        for &service in
-            services.iter().filter(|service| !is_only_for_candidate(service) && !is_narrowed(service))
-        {
-            self.advise_leader_label(report);
-            let groups = self.groups_after_rollout(groups.unwrap_or_default(), key);
-            report.warn(match pod_group::leader_only_selector_warning(service, key, &groups) {
-                Some(warning) if has_label => warning,
-                Some(warning) => format!("{warning}, and give --traffic leader"),
-                None => format!(
-                    "standbys are Ready, too, so {} sends them traffic. If only the leader serves, {remedy}",
-                    service.kind_and_name()
-                ),
-            });
-        }
-
-        if services.is_empty() && !self.neighbours.has_all_services && !has_label {
-            let text = format!(
-                "standbys are Ready, too. If a Service routes to these pods and only the leader serves, {remedy}"
-            );
-            let has_ports = self.work_container().ports().any(|port| port.name() != CONTAINER_AND_PORT_NAME);
-            if has_ports && tool != (InjectionTool::InjectCommand { is_live: false }) {
-                report.warn(text);
-            } else {
-                report.note(text);
-            }
         }
     }
 }

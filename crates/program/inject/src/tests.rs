@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use crate::workload::Kind;
-use crate::{Mode, Readiness, Settings, Traffic, Voters, inject, manifests, remove};
+use crate::{Error, Mode, Output, Readiness, Settings, Traffic, Voters, inject, manifests, remove};
 
 /// A manifest in the style that people write, with comments.
 const BILLING_MANIFEST: &str = include_str!("tests/billing.yaml");
@@ -91,9 +91,17 @@ fn work(object: &Value) -> &Value {
     &pod(object)["containers"][0]
 }
 
+/// Injects every eligible workload, with the flags `--only` that a refusal of several workloads names.
+fn inject_all(text: &str, settings: &Settings) -> Result<Output, Error> {
+    match inject(text, &[], settings) {
+        Err(Error::UnchosenWorkloads(names)) => inject(text, &names, settings),
+        result => result,
+    }
+}
+
 /// The result and the reports.
 fn injected(object: &Value, settings: &Settings) -> (Value, String) {
-    let output = inject(&object.to_string(), &[], settings).unwrap();
+    let output = inject_all(&object.to_string(), settings).unwrap();
     let reports: Vec<String> = output.reports.iter().map(ToString::to_string).collect();
     (serde_json::from_str(&output.manifests).unwrap(), reports.join("\n"))
 }
@@ -103,7 +111,7 @@ fn removed(object: &Value) -> Value {
 }
 
 fn refusal(object: &Value, settings: &Settings) -> String {
-    inject(&object.to_string(), &[], settings).unwrap_err().to_string()
+    inject_all(&object.to_string(), settings).unwrap_err().to_string()
 }
 
 fn documents(text: &str) -> Vec<Value> {

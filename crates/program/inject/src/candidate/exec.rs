@@ -97,9 +97,12 @@ fn supervision_options(
         derived.extend([("--revision", revision), ("--workload", original.default_election())]);
         let seconds = original.spec().min_ready_seconds().filter(|seconds| *seconds > MIN_READY_SECONDS);
         derived.extend(seconds.map(|seconds| ("--min-ready", format!("{seconds}s"))));
-        report.change(
-            "the pods of a new revision are Ready only after its work has run (docs/kubernetes/rollouts.md)",
-        );
+        report.change(if original.spec().strategy().is_recreate() {
+            "the strategy Recreate deletes the old pods first, so a trial cannot save them: after a broken release \
+             nothing works until you roll back (docs/kubernetes/rollouts.md)"
+        } else {
+            "the pods of a new revision are Ready only after its work has run (docs/kubernetes/rollouts.md)"
+        });
         if may_need_cluster_name(parts) {
             report.note(
                 "if it also runs in another cluster, give each its own --options '--cluster NAME'. Otherwise a rollout \
