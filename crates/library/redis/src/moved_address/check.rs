@@ -22,8 +22,9 @@ const TURN_PAUSES_PER_TTL: u32 = 50;
 
 /// Checks the address, and records the outcome.
 pub(super) async fn run(voter: Arc<ConnectedVoter>, old: Arc<VoterConnection>, claim: Claim, due: DueCheck) {
-    // A check that hangs must not hold back the next one.
-    let limit = claim.ttl / CHECKS_PER_TTL + old.liveness.round_trip() * MAX_ROUND_TRIPS;
+    // A check that hangs must not hold back the next one. But if connecting is always slow, some check must end.
+    let patience = if due.follows_timeout { claim.ttl } else { claim.ttl / CHECKS_PER_TTL };
+    let limit = patience + old.liveness.round_trip() * MAX_ROUND_TRIPS;
     if due.needs_turn && tokio::time::timeout(limit, wait_for_turn(&old, &claim)).await != Ok(true) {
         return;
     }

@@ -49,6 +49,8 @@ struct RunningCheck {
 /// A check that is to run now. Dropping this value ends the check.
 pub(super) struct DueCheck {
     pub(super) needs_turn: bool,
+    /// Whether the last check has timed out.
+    pub(super) follows_timeout: bool,
     /// The instance of the data behind the open connection, if a poll has shown it.
     pub(super) instance: Option<Instance>,
     _running: watch::Sender<()>,
@@ -140,6 +142,7 @@ impl AddressState {
         self.running = Some(RunningCheck { end, is_awaited: is_overdue && self.failure.is_none() });
         Some(DueCheck {
             needs_turn: !is_overdue && now.leader_elapsed(self.confirmed) < MAX_TIME_WITHOUT_TURN,
+            follows_timeout: self.failure == Some(VoterErrorKind::Timeout),
             instance: self.instance,
             _running: running,
         })
