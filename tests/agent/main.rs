@@ -14,6 +14,7 @@ mod hostile;
 mod http;
 mod kit;
 mod leases;
+mod moved_address;
 mod names;
 mod one_voter;
 mod openapi;

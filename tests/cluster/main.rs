@@ -20,6 +20,7 @@ mod kubernetes;
 mod lifecycle;
 mod local_cluster;
 mod modes;
+mod moved_address;
 mod node_pollers;
 mod nodes;
 mod own_service;
