@@ -72,7 +72,7 @@ impl Fixture {
         Self { old: warm_up(self.old, ttl), ttl, ..self }
     }
 
-    fn password_file(&self) -> PathBuf {
+    pub fn password_file(&self) -> PathBuf {
         self.new.directory().join("password")
     }
 

@@ -30,6 +30,11 @@ pub(super) struct Authenticator {
 }
 
 impl Authenticator {
+    /// An authenticator that shares the last readable password with this one, and keeps its errors to itself.
+    pub(super) fn with_same_password(&self) -> Self {
+        Self { password: Arc::clone(&self.password), unreadable: Mutex::default() }
+    }
+
     /// Why the configured password could not be read for the last connection.
     pub(super) fn password_error(&self) -> Option<VoterError> {
         lock(&self.unreadable).clone()
