@@ -13,7 +13,7 @@ use crate::world::World;
 
 const SERVER_ERRORS: [&str; 3] = ["LOADING the data", "BUSY with a script", "MISCONF the disk is full"];
 
-/// One fault. A number is that of a voter, or that of a host.
+/// One fault. A number is that of a voter, or that of a host. A fault of a voter hits its spare server, too.
 #[derive(Clone, Copy, Debug)]
 pub enum Fault {
     /// Of the network.
@@ -26,6 +26,12 @@ pub enum Fault {
     VoterClockStep(usize, i64),
     /// The voter loses its scripts.
     ScriptFlush(usize),
+    /// The voter's spare server gets a copy of its data, as a replica that is promoted.
+    Promotion(usize),
+    /// New connections on these links lead to the spare server. Open ones stay where they are.
+    AddressMove(Links),
+    /// The voter's old server stops for good.
+    OldServerStop(usize),
     /// The processes of the host do not run.
     Stall(usize),
     /// The messages between the host's agent and its clients are held.
@@ -82,14 +88,16 @@ impl Fault {
     /// The only host that it hits. `None` if all hosts feel it.
     pub(crate) fn host(self) -> Option<usize> {
         match self {
-            Self::Link(links, _) => links.host,
+            Self::Link(links, _) | Self::AddressMove(links) => links.host,
             Self::Stall(host) | Self::ClientsCutOff(host) | Self::Kill(host) | Self::Shutdown(host) => {
                 Some(host)
             }
             Self::VoterRestart(..)
             | Self::VoterError(..)
             | Self::VoterClockStep(..)
-            | Self::ScriptFlush(_) => None,
+            | Self::ScriptFlush(_)
+            | Self::Promotion(_)
+            | Self::OldServerStop(_) => None,
         }
     }
 
@@ -97,7 +105,12 @@ impl Fault {
     pub fn inject(self, world: &Arc<World>, duration: Duration) {
         let is_instant = matches!(
             self,
-            Self::Link(_, LinkFault::Forgotten) | Self::ScriptFlush(_) | Self::Kill(_) | Self::Shutdown(_)
+            Self::Link(_, LinkFault::Forgotten)
+                | Self::Promotion(_)
+                | Self::OldServerStop(_)
+                | Self::ScriptFlush(_)
+                | Self::Kill(_)
+                | Self::Shutdown(_)
         );
         let duration = if is_instant { Duration::from_millis(1) } else { duration };
         let until = time::now() + duration;
@@ -112,32 +125,37 @@ impl Fault {
     }
 
     fn begin(self, world: &World, until: Duration) {
-        let server = |voter: usize| world.voters[voter].lock().unwrap();
         match self {
             Self::Link(links, fault) => world.network.begin_fault(links, fault),
             Self::VoterRestart(voter, _) => world.network.begin_fault(links_of(voter), LinkFault::Reset),
-            Self::VoterError(voter, error) => server(voter).error = Some(error),
-            Self::VoterClockStep(voter, by) => server(voter).ahead_us = by,
-            Self::ScriptFlush(voter) => server(voter).flush_scripts(),
+            Self::VoterError(voter, error) => {
+                world.servers_of(voter).for_each(|mut one| one.error = Some(error))
+            }
+            Self::VoterClockStep(voter, by) => world.servers_of(voter).for_each(|mut one| one.ahead_us = by),
+            Self::ScriptFlush(voter) => world.servers_of(voter).for_each(|mut one| one.flush_scripts()),
+            Self::Promotion(voter) => world.promote_spare(voter),
+            Self::OldServerStop(voter) => world.network.stop_old_server(voter),
             Self::Stall(host) => world.processes_on(host).iter().for_each(|one| one.stall_until(until)),
-            // The clients read it in the history.
-            Self::ClientsCutOff(_) => {}
+            // Clients read these faults in the history.
+            Self::ClientsCutOff(_) | Self::AddressMove(_) => {}
             Self::Kill(host) => world.processes_on(host).iter().for_each(|one| world.end(one, true)),
             Self::Shutdown(host) => world.processes_on(host).iter().for_each(|one| one.shutdown.cancel()),
         }
     }
 
     fn end(self, world: &World) {
-        let server = |voter: usize| world.voters[voter].lock().unwrap();
         match self {
             Self::Link(links, fault) => world.network.end_fault(links, fault),
             Self::VoterRestart(voter, data) => {
                 world.restart_voter(voter, data);
                 world.network.end_fault(links_of(voter), LinkFault::Reset);
             }
-            Self::VoterError(voter, _) => server(voter).error = None,
-            Self::VoterClockStep(voter, _) => server(voter).ahead_us = 0,
+            Self::VoterError(voter, _) => world.servers_of(voter).for_each(|mut one| one.error = None),
+            Self::VoterClockStep(voter, _) => world.servers_of(voter).for_each(|mut one| one.ahead_us = 0),
             Self::ScriptFlush(_)
+            | Self::Promotion(_)
+            | Self::AddressMove(_)
+            | Self::OldServerStop(_)
             | Self::Stall(_)
             | Self::ClientsCutOff(_)
             | Self::Kill(_)

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::addresses::Side;
 use crate::history::Grant;
 use crate::network::Route;
 use crate::time::{self, NEVER};
@@ -24,6 +25,8 @@ pub(crate) struct GrantTracker {
     owners: BTreeMap<String, Route>,
     /// The record of each grant that has not ended, by the grant's index.
     open: BTreeMap<usize, HeldRecord>,
+    /// The records that a voter's spare server has copied. The spare has not granted those.
+    copied: Vec<(usize, HeldRecord)>,
 }
 
 impl HeldRecord {
@@ -36,21 +39,37 @@ impl HeldRecord {
 
 impl GrantTracker {
     pub(crate) fn new() -> Self {
-        Self { names: [NAME.to_owned()].into(), owners: BTreeMap::new(), open: BTreeMap::new() }
+        Self {
+            names: [NAME.to_owned()].into(),
+            owners: BTreeMap::new(),
+            open: BTreeMap::new(),
+            copied: Vec::new(),
+        }
     }
 
     pub(crate) fn follow(&mut self, name: &str) {
         self.names.insert(name.to_owned());
     }
 
+    fn held_records(&self, voter: &Voter) -> Vec<HeldRecord> {
+        self.names.iter().filter_map(|name| HeldRecord::parse(name, &voter.record(name)?)).collect()
+    }
+
+    pub(crate) fn ignore_copied(&mut self, voter: usize, spare: &Voter) {
+        let records = self.held_records(spare);
+        self.copied.extend(records.into_iter().map(|record| (voter, record)));
+    }
+
     /// To be called after each request on this route.
     pub(crate) fn update(&mut self, grants: &mut Vec<Grant>, route: Route, voter: &Voter) {
-        let mut held: Vec<_> =
-            self.names.iter().filter_map(|name| HeldRecord::parse(name, &voter.record(name)?)).collect();
+        let mut held = self.held_records(voter);
+        if route.side == Side::Spare {
+            held.retain(|record| !self.copied.iter().any(|(at, copy)| *at == route.voter && copy == record));
+        }
 
         self.open.retain(|&index, before| {
             let grant = &mut grants[index];
-            if grant.voter != route.voter {
+            if (grant.voter, grant.side) != (route.voter, route.side) {
                 return true;
             }
             let is_own = grant.process == route.process;
@@ -70,6 +89,7 @@ impl GrantTracker {
             grants.push(Grant {
                 name: record.name.clone(),
                 voter: route.voter,
+                side: route.side,
                 process: owner.process,
                 host: owner.host,
                 span: time::now()..NEVER,

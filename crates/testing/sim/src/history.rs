@@ -5,9 +5,10 @@ use std::ops::Range;
 use std::time::Duration;
 
 use quorate_fakes::deployment::Behavior;
-use quorate_proto::{EndReason, whole_ms};
+use quorate_proto::{EndReason, TrustServers, whole_ms};
 use quorate_supervisor::gate::runner::NotElectedReason;
 
+use crate::addresses::Side;
 use crate::faults::Fault;
 use crate::time::{NEVER, Span, TTL};
 
@@ -25,6 +26,10 @@ pub struct History {
     pub(crate) former_voters: Range<usize>,
     /// Of all programs.
     pub(crate) ttl: Duration,
+    /// Of all programs.
+    pub(crate) trust: TrustServers,
+    /// When each server of each voter has last run a command.
+    pub(crate) last_requests: BTreeMap<(usize, Side), Duration>,
     /// The longest one without a fault.
     pub(crate) round_trip: Duration,
     /// The longest time that work takes to stop.
@@ -124,6 +129,7 @@ pub struct Scrape {
 pub(crate) struct Grant {
     pub(crate) name: String,
     pub(crate) voter: usize,
+    pub(crate) side: Side,
     pub(crate) process: usize,
     pub(crate) host: usize,
     pub(crate) span: Span,

@@ -2,7 +2,7 @@
 //! time.
 //!
 //! Promise: a seed determines the whole run. Workloads write into a [`history::History`] what users would
-//! see, and the [`oracles`] read nothing else. Races between threads, suspends, signals, TLS and replication
+//! see, and the [`oracles`] read nothing else. Races between threads, suspends, signals, TLS and witnesses
 //! are not simulated.
 
 #![expect(
@@ -11,6 +11,7 @@
 )]
 #![expect(clippy::unwrap_used, clippy::panic, clippy::missing_panics_doc, reason = "a panic fails the run")]
 
+mod addresses;
 pub mod coverage;
 pub mod faults;
 mod grants;

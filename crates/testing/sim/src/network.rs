@@ -15,6 +15,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::oneshot;
 use tokio::time::{Sleep, sleep};
 
+use crate::addresses::Side;
 use crate::time;
 
 /// When Linux first repeats a packet that opens a connection.
@@ -44,6 +45,8 @@ pub enum LinkFault {
     Reset,
     /// Open connections never carry anything again, as after the restart of a NAT. New ones work.
     Forgotten,
+    /// New connections are refused, as at `maxclients`. Open ones work.
+    Full,
 }
 
 /// The ends of a connection.
@@ -54,6 +57,7 @@ pub struct Route {
     pub host: usize,
     /// The index of the voter.
     pub voter: usize,
+    pub(crate) side: Side,
 }
 
 /// All connections of a run.
@@ -64,6 +68,8 @@ struct State {
     rng: Rng,
     one_way_ms: RangeInclusive<u64>,
     faults: Vec<(Links, LinkFault)>,
+    /// The voters whose old server has stopped.
+    stopped: Vec<usize>,
     connections: BTreeMap<u64, Connection>,
     last_connection: u64,
     /// Those who wait for a request on these links that has these bytes.
@@ -107,7 +113,12 @@ impl Links {
     pub const ALL: Self = Self { host: None, voter: None };
 
     fn contain(self, route: Route) -> bool {
-        self.host.is_none_or(|host| host == route.host) && self.voter.is_none_or(|voter| voter == route.voter)
+        self.connect(route.host, route.voter)
+    }
+
+    /// Whether the link between this host and this voter is among these links.
+    pub(crate) fn connect(self, host: usize, voter: usize) -> bool {
+        self.host.is_none_or(|own| own == host) && self.voter.is_none_or(|own| own == voter)
     }
 }
 
@@ -117,6 +128,7 @@ impl Network {
             rng,
             one_way_ms,
             faults: Vec::new(),
+            stopped: Vec::new(),
             connections: BTreeMap::new(),
             last_connection: 0,
             request_watchers: Vec::new(),
@@ -154,7 +166,8 @@ impl Network {
         let round_trip = 2 * self.0.lock().unwrap().random_delay(route);
         sleep(round_trip).await;
         let mut state = self.0.lock().unwrap();
-        if state.has(route, LinkFault::Reset) {
+        let is_stopped = route.side == Side::Old && state.stopped.contains(&route.voter);
+        if is_stopped || state.has(route, LinkFault::Reset) || state.has(route, LinkFault::Full) {
             return Err(io::ErrorKind::ConnectionRefused.into());
         }
         state.last_connection += 1;
@@ -188,6 +201,14 @@ impl Network {
         let index = state.faults.iter().position(|&one| one == (links, fault)).unwrap();
         state.faults.remove(index);
         state.wake_readers();
+    }
+
+    /// Resets the connections to the old server of a voter, and refuses new ones for good.
+    pub(crate) fn stop_old_server(&self, voter: usize) {
+        let mut state = self.0.lock().unwrap();
+        state.stopped.push(voter);
+        state.wake_readers();
+        state.connections.retain(|_, one| (one.route.voter, one.route.side) != (voter, Side::Old));
     }
 
     /// As the kernel does when a process ends: what it has written still arrives.

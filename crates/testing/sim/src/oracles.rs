@@ -6,6 +6,7 @@ mod commands;
 mod gaps;
 mod health;
 mod jobs;
+mod moves;
 mod placement;
 mod progress;
 mod rollouts;
@@ -66,11 +67,17 @@ pub enum Oracle {
     Rollout,
     /// The exported churn has each crash, loss and eviction, and no planned change.
     Churn,
+    /// A move of an address stops no holder whose own address has not moved.
+    Unmoved,
+    /// After a move of an address, each leader has the largest term so far, unless two have led.
+    LargestTerm,
+    /// Holders on two servers of a voter overlap only within the limits of a moved address.
+    OneServer,
 }
 
 impl Oracle {
     /// Each of them.
-    pub const ALL: [Self; 22] = [
+    pub const ALL: [Self; 25] = [
         Self::OneHolder,
         Self::Validity,
         Self::Shown,
@@ -93,6 +100,9 @@ impl Oracle {
         Self::BrokenRevision,
         Self::Rollout,
         Self::Churn,
+        Self::Unmoved,
+        Self::LargestTerm,
+        Self::OneServer,
     ];
 }
 
@@ -116,6 +126,9 @@ impl Verdict {
     pub fn of(history: &History) -> Self {
         let mut verdict = Self::default();
         safety::one_holder(history, &mut verdict);
+        moves::one_server(history, &mut verdict);
+        moves::largest_term(history, &mut verdict);
+        moves::holders_stay(history, &mut verdict);
         safety::validity(history, &mut verdict);
         shown::samples(history, &mut verdict);
         safety::pauses(history, &mut verdict);

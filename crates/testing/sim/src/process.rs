@@ -180,7 +180,10 @@ impl simulated::Process for Process {
 
     fn connect(&self, address: SocketAddr) -> Pending<Box<dyn Stream>> {
         let IpAddr::V4(address) = address.ip() else { panic!("no voter has the address {address}") };
-        let route = Route { process: self.number, host: self.host.number, voter: address.octets()[3].into() };
+        let host = self.host.number;
+        let voter = address.octets()[3].into();
+        let side = self.world.history().address_at(host, voter, time::now());
+        let route = Route { process: self.number, host, voter, side };
         Box::pin(Arc::clone(&self.world).connect(route))
     }
 

@@ -3,6 +3,7 @@
 //! After the faults, all hosts and a majority of the voters are healthy. The other voters may stay broken.
 //! Durations are those at the default TTL, and change in proportion to it.
 
+mod address_moves;
 mod container_kills;
 mod crontab;
 mod holder_faults;
@@ -19,6 +20,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until};
 use tracing::info;
 
+use self::address_moves::Move;
 use self::random_faults::FaultScope;
 use crate::faults::Fault;
 use crate::history::History;
@@ -60,6 +62,8 @@ pub struct Scenario {
     commands: Commands,
     /// Whether leaders are killed in containers that restart soon. Only in a single election or a rollout.
     kills_containers: bool,
+    /// Only without commands.
+    address_move: Option<Move>,
 }
 
 /// What the operator does.
@@ -127,7 +131,7 @@ impl Scenario {
         let is_election = workload == Workload::Election;
         let has_random_faults = rng.u8(..6) >= if is_election || is_changing { 3 } else { 1 };
 
-        Self {
+        let scenario = Self {
             seed,
             ttl: if is_election { rng.choice(TTLS).unwrap() } else { TTL },
             workload,
@@ -137,6 +141,19 @@ impl Scenario {
             preferred: rng.choice([0, 0, 1, 2]).unwrap(),
             commands,
             kills_containers: (is_election || matches!(workload, Workload::Rollouts(_))) && rng.u8(..3) == 0,
+            address_move: None,
+        };
+        if commands == Commands::None && rng.u8(..3) == 0 { scenario.with_move(&mut rng) } else { scenario }
+    }
+
+    /// Most moves hit a single voter, and meet no other fault of links or voters, which would excuse much.
+    fn with_move(self, rng: &mut Rng) -> Self {
+        let address_move = Move::random(rng);
+        Self {
+            voters: rng.choice([1, 1, 1, 3]).unwrap(),
+            reach: self.reach.filter(|_| !address_move.is_alone),
+            address_move: Some(address_move),
+            ..self
         }
     }
 
@@ -163,6 +180,7 @@ impl Scenario {
             Oracle::OneHolder | Oracle::Validity | Oracle::LeaseKept => true,
             Oracle::Failover | Oracle::Handover => workload != Workload::Cron,
             Oracle::Churn => matches!(workload, Workload::Election | Workload::Set | Workload::Rollouts(_)),
+            Oracle::Unmoved | Oracle::LargestTerm | Oracle::OneServer => self.address_move.is_some(),
             Oracle::CrashRelease => self.kills_containers,
             Oracle::Once => workload == Workload::Cron,
             Oracle::Shown | Oracle::QuickHandover | Oracle::NoBlame => workload == Workload::Election,
@@ -195,6 +213,9 @@ impl Scenario {
                 world.set_voter_lists(0..3, first..self.voters);
             }
 
+            if let Some(address_move) = self.address_move {
+                address_move.start(world, self.hosts);
+            }
             if self.kills_containers {
                 tokio::spawn(container_kills::inject_faults(Arc::clone(world)));
             }
@@ -231,6 +252,7 @@ impl Scenario {
             }
             match self.workload {
                 Workload::Set => drop(tokio::spawn(change_names(Arc::clone(world), changes))),
+                Workload::Election if self.address_move.is_some_and(|one| one.is_alone) => {}
                 Workload::Election => drop(tokio::spawn(holder_faults::inject_faults(
                     Arc::clone(world),
                     self.hosts,
@@ -246,7 +268,8 @@ impl Scenario {
             }
 
             let end = if self.workload == Workload::Set { SET_RUN_DURATION } else { RUN_DURATION };
-            sleep_until(time::instant(world.scaled(end))).await;
+            let following = self.address_move.map_or(Duration::ZERO, |_| address_moves::FOLLOWING_TIME);
+            sleep_until(time::instant(world.scaled(end) + following)).await;
         })
     }
 

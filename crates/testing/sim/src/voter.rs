@@ -68,6 +68,13 @@ impl Voter {
         self.scripts.by_hash.clear();
     }
 
+    /// Takes the data of `primary`, as a replica that is promoted now.
+    pub(crate) fn copy_from(&mut self, primary: &Self) {
+        let mut server = self.server.lock().unwrap();
+        server.keyspace = primary.server.lock().unwrap().keyspace.clone();
+        server.count_call("replicaof".to_owned());
+    }
+
     pub(crate) fn save(&mut self) {
         self.saved = self.server.lock().unwrap().keyspace.clone();
     }

@@ -139,8 +139,8 @@ impl<'a> TenureRecorder<'a> {
 /// The voters of the world, for the library.
 #[must_use]
 pub fn connect(process: &Process) -> Voters {
-    let builder =
-        process.world.urls().fold(Voters::builder(), |builder, (name, url)| builder.voter(name, url));
+    let builder = Voters::builder().trust_servers(process.world.history().trust);
+    let builder = process.world.urls().fold(builder, |builder, (name, url)| builder.voter(name, url));
     process
         .world
         .former_urls()
@@ -159,8 +159,13 @@ pub fn config(process: &Process) -> Config {
         ..Flags::default()
     };
     let ttl = format!("{}ms", process.world.ttl().as_millis());
+    let trust = process.world.history().trust.to_string();
     let environment = Environment::new(
-        [("QUORATE_ELECTION", NAME), ("QUORATE_TIMING_TTL", ttl.as_str())],
+        [
+            ("QUORATE_ELECTION", NAME),
+            ("QUORATE_TIMING_TTL", ttl.as_str()),
+            ("QUORATE_TRUST_SERVERS", trust.as_str()),
+        ],
         Some(&process.identity()),
     );
     quorate_config::load(&flags, &environment).unwrap().config

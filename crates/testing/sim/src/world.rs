@@ -11,11 +11,13 @@ use std::{io, panic};
 use fastrand::Rng;
 use quorate_host::net::Stream;
 use quorate_host::{simulated, task};
+use quorate_proto::TrustServers;
 use quorate_runtime::NotedBallot;
 use tokio::runtime::{Builder, LocalOptions};
 use tokio::sync::Notify;
 use tracing::info;
 
+use crate::addresses::Side;
 use crate::faults::RestartData;
 use crate::grants::GrantTracker;
 use crate::history::{Exit, History};
@@ -38,6 +40,8 @@ pub struct World {
     /// Between the hosts and the voters.
     pub network: Network,
     pub(crate) voters: Vec<Arc<Mutex<Voter>>>,
+    /// For each voter, the server to which its address can move.
+    spares: Vec<Arc<Mutex<Voter>>>,
     /// Notified when work has to stop, or a command begins. Faults at random instants would seldom meet
     /// these.
     pub(crate) critical_moments: Notify,
@@ -69,6 +73,7 @@ impl World {
             assert!(!HAS_PANICKED.get(), "a task has panicked");
             // They refer to the world.
             world.processes.lock().unwrap().clear();
+            world.history().end_abandoned_grants();
             History {
                 ended: time::now(),
                 traffic_hash: world.network.traffic_hash(),
@@ -80,9 +85,11 @@ impl World {
 
     fn new(mut rng: Rng, voters: usize) -> Self {
         let one_way_ms = rng.choice([1..=1, 1..=3, 1..=10, 10..=15]).unwrap();
+        let mut spare_rng = Rng::with_seed(!rng.get_seed());
         Self {
             network: Network::new(rng.fork(), one_way_ms),
             voters: (0..voters).map(|_| Arc::new(Mutex::new(Voter::new(&mut rng)))).collect(),
+            spares: (0..voters).map(|_| Arc::new(Mutex::new(Voter::new(&mut spare_rng)))).collect(),
             hosts: (0..MAX_HOSTS).map(|number| Host::random(number, &mut rng)).collect(),
             critical_moments: Notify::new(),
             work_begun: Notify::new(),
@@ -121,8 +128,31 @@ impl World {
     }
 
     pub(crate) fn restart_voter(&self, voter: usize, data: RestartData) {
-        self.voters[voter].lock().unwrap().restart(data, &mut self.rng());
+        let mut rng = self.rng();
+        self.servers_of(voter).for_each(|mut server| server.restart(data, &mut rng));
         self.grants.lock().unwrap().end_all_at(&mut self.history().grants, voter);
+    }
+
+    fn server(&self, voter: usize, side: Side) -> &Arc<Mutex<Voter>> {
+        match side {
+            Side::Old => &self.voters[voter],
+            Side::Spare => &self.spares[voter],
+        }
+    }
+
+    pub(crate) fn servers_of(&self, voter: usize) -> impl Iterator<Item = MutexGuard<'_, Voter>> {
+        [Side::Old, Side::Spare].into_iter().map(move |side| self.server(voter, side).lock().unwrap())
+    }
+
+    pub(crate) fn promote_spare(&self, voter: usize) {
+        let mut spare = self.spares[voter].lock().unwrap();
+        spare.copy_from(&self.voters[voter].lock().unwrap());
+        self.grants.lock().unwrap().ignore_copied(voter, &spare);
+    }
+
+    /// Sets `trustServers: data` for the processes that start from now on.
+    pub fn trust_data(&self) {
+        self.history().trust = TrustServers::Data;
     }
 
     /// The name and the URL of each voter.
@@ -143,7 +173,7 @@ impl World {
 
     /// Replaces a text in the scripts that the voters load from now on. They skip the fast path then.
     pub fn plant_bug(&self, text: &'static str, replacement: &'static str) {
-        for voter in &self.voters {
+        for voter in self.voters.iter().chain(&self.spares) {
             voter.lock().unwrap().scripts.planted = Some((text, replacement));
         }
     }
@@ -151,7 +181,7 @@ impl World {
     /// Lets the voters run each request with and without the fast path, and panic if the responses or the
     /// data differ.
     pub fn compare_fast_path(&self) {
-        for voter in &self.voters {
+        for voter in self.voters.iter().chain(&self.spares) {
             voter.lock().unwrap().scripts.compares_fast_path = true;
         }
     }
@@ -218,8 +248,9 @@ impl World {
 
     pub(crate) async fn connect(self: Arc<Self>, route: Route) -> io::Result<Box<dyn Stream>> {
         let (client, server) = self.network.connect(route).await?;
-        tokio::spawn(voter::serve(Arc::clone(&self.voters[route.voter]), server, move || {
-            let voter = self.voters[route.voter].lock().unwrap();
+        tokio::spawn(voter::serve(Arc::clone(self.server(route.voter, route.side)), server, move || {
+            let voter = self.server(route.voter, route.side).lock().unwrap();
+            self.history().last_requests.insert((route.voter, route.side), time::now());
             self.grants.lock().unwrap().update(&mut self.history().grants, route, &voter);
         }));
         Ok(Box::new(client))

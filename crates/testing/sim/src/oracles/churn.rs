@@ -219,7 +219,9 @@ fn can_write(history: &History, leader: &Tenure, span: &Span) -> bool {
 }
 
 fn loses_data(history: &History, span: &Span) -> bool {
-    Health::of_all(history).faults_affecting(span).any(|fault| matches!(fault, Fault::VoterRestart(..)))
+    Health::of_all(history)
+        .faults_affecting(span)
+        .any(|fault| matches!(fault, Fault::VoterRestart(..) | Fault::AddressMove(_)))
 }
 
 /// How often a process that felt a fault has held several voters, or the only one, without beginning its

@@ -50,11 +50,18 @@ pub(super) fn are_short(history: &History, verdict: &mut Verdict) {
         // New voters wait, too.
         let joined = history.waits[0].span.start + history.scaled(health::MAX_REJOIN_TIME);
         let mut former: Option<&Tenure> = None;
+        // Of the leases that a holder on another server has overtaken.
+        let mut overtaken_end = Duration::ZERO;
         for next in history.tenures_of(name).map(Some).chain([None]) {
-            let start = former.map_or(joined, |former| work_end(history, former));
+            let start = former.map_or(joined, |former| work_end(history, former)).max(overtaken_end);
             let span = start..next.map_or(history.ended, |next| next.span.start);
             if !span.is_empty() {
                 Gap { history, name, span, former, operator_windows }.check(joined, verdict);
+            }
+            if let Some((former, next)) =
+                former.zip(next).filter(|(former, next)| history.are_apart(former, next))
+            {
+                overtaken_end = overtaken_end.max(work_end(history, former).max(work_end(history, next)));
             }
             // A process that was stalled may get a lease that is over already.
             former = former.into_iter().chain(next).max_by_key(|tenure| tenure.term);
@@ -98,6 +105,7 @@ impl Gap<'_> {
                 });
             }
         }
+        self.check_during_move(joined, verdict);
         if self.is_clean_handover() {
             checked_from = span.start;
             let limit = HANDOVER_ROUND_TRIPS * history.round_trip + SCHEDULING_SLACK;
@@ -106,6 +114,26 @@ impl Gap<'_> {
             });
         }
         verdict.checked_gaps.count(2 * length(&(checked_from..span.end)) >= length(span));
+    }
+
+    /// While processes use two servers of a voter, the next holder may also have to wait for a new memory.
+    fn check_during_move(&self, joined: Duration, verdict: &mut Verdict) {
+        let Self { history, name, span, .. } = self;
+        let [_, (_, failover)] = self.limits();
+        let limit = failover + history.scaled(health::MAX_REJOIN_TIME);
+        let applies = |&start: &Duration| {
+            let window = start..span.end.min(start + limit);
+            history.has_moved_by(start)
+                && !history.address_changes().any(|at| window.contains(&at))
+                && !history.exits.values().any(|exit| window.contains(&exit.at))
+                && Health::of_all(history).apart_from_moves().reaches_all_voters(&window)
+                && history.waiters(name, &window).next().is_some()
+        };
+        if let Some(start) = steps(span.start.max(joined)..span.end, history.ttl / 10).find(applies) {
+            verdict.check(Oracle::Failover, span.end <= start + limit, || {
+                format!("nobody held {name} in {span:?}, with steady addresses from {start:?}")
+            });
+        }
     }
 
     fn limits(&self) -> [(Oracle, Duration); 2] {

@@ -24,15 +24,21 @@ pub(super) const MAX_REJOIN_TIME: Duration = Duration::from_millis(20_200);
 pub(super) struct Health<'a> {
     history: &'a History,
     host: Option<usize>,
+    counts_moves: bool,
 }
 
 impl<'a> Health<'a> {
     pub(super) fn of_all(history: &'a History) -> Self {
-        Self { history, host: None }
+        Self { history, host: None, counts_moves: true }
     }
 
     pub(super) fn of_host(history: &'a History, host: usize) -> Self {
-        Self { history, host: Some(host) }
+        Self { history, host: Some(host), counts_moves: true }
+    }
+
+    /// Takes an address that has moved for a healthy one.
+    pub(super) fn apart_from_moves(self) -> Self {
+        Self { counts_moves: false, ..self }
     }
 
     /// Whether the processes ran in time throughout, and reached the same majority of voters that could vote.
@@ -88,7 +94,12 @@ impl<'a> Health<'a> {
 
     pub(super) fn faults(self) -> impl Iterator<Item = &'a (Span, Fault)> {
         let concerns = move |fault: Fault| self.host.zip(fault.host()).is_none_or(|(own, hit)| own == hit);
-        self.history.faults.iter().filter(move |&&(_, fault)| concerns(fault))
+        let counts = move |fault| match fault {
+            Fault::AddressMove(_) => self.counts_moves,
+            Fault::Promotion(_) => false,
+            _ => true,
+        };
+        self.history.faults.iter().filter(move |&&(_, fault)| concerns(fault) && counts(fault))
     }
 }
 
@@ -159,6 +170,12 @@ fn recovered_at(history: &History, fault: Fault, ended: Duration) -> Duration {
             Fault::VoterRestart(voter, _) => {
                 first_reached(history, voter, ended) + history.scaled(MAX_REJOIN_TIME)
             }
+            Fault::AddressMove(links) => {
+                let moved = (0..history.present_voters.end)
+                    .filter(|&voter| links.voter.is_none_or(|hit| hit == voter));
+                moved.map(|voter| move_completed_at(history, voter)).max().unwrap_or(ended)
+            }
+            Fault::OldServerStop(voter) => move_completed_at(history, voter).max(ended),
             Fault::Link(_, LinkFault::Slow(by)) => ended + by,
             // A lease whose client has given up before the response came has to expire.
             Fault::ClientsCutOff(_) => ended + history.ttl,
@@ -166,11 +183,16 @@ fn recovered_at(history: &History, fault: Fault, ended: Duration) -> Duration {
         }
 }
 
+/// When all processes use one server of a voter, and that server can vote.
+fn move_completed_at(history: &History, voter: usize) -> Duration {
+    first_reached(history, voter, history.reunited_at(voter)) + history.scaled(MAX_REJOIN_TIME)
+}
+
 /// The wait of a restarted voter begins when a candidate reaches it.
 fn first_reached(history: &History, voter: usize, started: Duration) -> Duration {
     let is_harmless = |fault| match fault {
         Fault::Link(_, LinkFault::Slow(by)) => 2 * by + ROUND_TRIP < history.scaled(VOTER_TIMEOUT),
-        _ => matches!(fault, Fault::VoterClockStep(..)),
+        _ => matches!(fault, Fault::VoterClockStep(..) | Fault::AddressMove(_)),
     };
     let hindrances =
         history.faults.iter().filter(|&&(_, fault)| affects_voter(fault, voter) && !is_harmless(fault));
@@ -208,11 +230,13 @@ fn is_stall(fault: Fault) -> bool {
 
 fn affects_voter(fault: Fault, voter: usize) -> bool {
     match fault {
-        Fault::Link(links, _) => links.voter.is_none_or(|hit| hit == voter),
-        Fault::VoterRestart(hit, _) | Fault::VoterError(hit, _) | Fault::VoterClockStep(hit, _) => {
-            hit == voter
-        }
+        Fault::Link(links, _) | Fault::AddressMove(links) => links.voter.is_none_or(|hit| hit == voter),
+        Fault::VoterRestart(hit, _)
+        | Fault::VoterError(hit, _)
+        | Fault::VoterClockStep(hit, _)
+        | Fault::OldServerStop(hit) => hit == voter,
         Fault::ScriptFlush(_)
+        | Fault::Promotion(_)
         | Fault::Stall(_)
         | Fault::ClientsCutOff(_)
         | Fault::Kill(_)

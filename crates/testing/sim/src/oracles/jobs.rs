@@ -91,7 +91,8 @@ fn must_notice(history: &History, start: &JobStart, first: &Tenure) -> bool {
     let began = stalls.map(|(span, _)| span.end).fold(start.span.start, Duration::max);
     let since_first = first.span.start..start.span.end;
     let keeps_data = |voter| {
-        !history.faults.iter().any(|(span, fault)| {
+        history.side_of(first, voter).is_none_or(|side| history.leads_to(start.host, voter, side, &start.span))
+        && !history.faults.iter().any(|(span, fault)| {
             matches!(*fault, Fault::VoterRestart(hit, RestartData::Older | RestartData::Lost) if hit == voter)
                 && overlap(span, &since_first)
         })

@@ -132,10 +132,12 @@ pub(super) fn switchovers(history: &History, verdict: &mut Verdict) {
 /// Operators and priorities override the balance.
 pub(super) fn shares(history: &History, verdict: &mut Verdict) {
     let priorities: BTreeSet<_> = history.priorities.values().collect();
+    let settling = history.ended.saturating_sub(2 * FINAL_STABLE_PERIOD)..history.ended;
     if !history.is_set
         || priorities.len() != 1
         || history.switchovers().next().is_some()
         || !history.pauses.is_empty()
+        || history.has_moved_by(history.ended) && !Health::of_all(history).is_healthy(&settling)
     {
         return;
     }

@@ -13,7 +13,7 @@ use crate::network::LinkFault;
 use crate::time::{TTL, length, overlap, steps};
 
 /// Work has to stop so long after its last renewal was sent, at the default TTL.
-const RENEWAL_WINDOW: Duration = Duration::from_millis(6400);
+pub(super) const RENEWAL_WINDOW: Duration = Duration::from_millis(6400);
 /// A holder survives a restart of its only voter that takes so long, at the default TTL.
 const BRIEF_RESTART: Duration = Duration::from_millis(3500);
 /// A voter's error is shown for so long after other requests have succeeded.
@@ -26,7 +26,12 @@ pub(super) fn leases_are_kept(history: &History, verdict: &mut Verdict) {
         let held =
             history.while_alive(tenure.process, &(tenure.span.start..tenure.stopping_at.min(history.ended)));
         if must_hold(history, tenure, held.end) {
-            verdict.check(Oracle::LeaseKept, tenure.loss.is_none(), || format!("{tenure:?}"));
+            let is_bystander = history.has_moved_by(held.end)
+                && !Health::of_host(history, tenure.host)
+                    .faults()
+                    .any(|(span, fault)| matches!(fault, Fault::AddressMove(_)) && span.start <= held.end);
+            let oracle = if is_bystander { Oracle::Unmoved } else { Oracle::LeaseKept };
+            verdict.check(oracle, tenure.loss.is_none(), || format!("{tenure:?}"));
         }
         verdict.lost_leases.count(tenure.loss.is_some());
         let second = history.scaled(Duration::from_secs(1));
@@ -145,7 +150,7 @@ pub(super) fn crash_releases(history: &History, verdict: &mut Verdict) {
 pub(super) fn no_leaked_tasks(history: &History, verdict: &mut Verdict) {
     for (process, &tasks) in &history.leaked_tasks {
         let ended = history.exits[process].at;
-        if Health::of_all(history).is_healthy(&(ended.saturating_sub(TTL)..ended)) {
+        if Health::of_all(history).apart_from_moves().is_healthy(&(ended.saturating_sub(TTL)..ended)) {
             verdict.check(Oracle::NoLeftovers, tasks == 0, || {
                 format!("process {process} had {tasks} tasks at {ended:?}")
             });

@@ -15,26 +15,37 @@ use crate::time::{NEVER, Span, overlap};
 pub(crate) const STOP_GRACE: Duration = Duration::from_secs(3);
 
 pub(super) fn one_holder(history: &History, verdict: &mut Verdict) {
-    let mut last: BTreeMap<&str, &Tenure> = BTreeMap::new();
-    // A process that was stalled may get a lease that is over already, and can see that.
-    for next in history
-        .tenures
-        .iter()
-        .filter(|tenure| tenure.promised_until > tenure.span.start || tenure.last_act.is_some())
-    {
-        let Some(before) = last.insert(&next.name, next) else { continue };
-        let began = next.span.start;
-        let has_stopped = history.while_alive(before.process, &before.span).end <= began;
-        let stopping = before.stopping_at.min(before.promised_until).min(began)..began;
-        let is_after =
-            before.promised_until.min(before.span.end).min(earliest_crash_release(history, before)) <= began
-                && before.verified_until <= began
-                && before.last_act.is_none_or(|act| act <= began)
-                && (has_stopped || Health::of_host(history, before.host).has_stall(&stopping));
-        verdict.check(Oracle::OneHolder, is_after && before.term < next.term, || {
-            format!("{before:?}, then {next:?}")
-        });
+    for (next, earlier) in successions(history) {
+        // `moves::one_server` judges the holders on another server.
+        let Some(before) = earlier.into_iter().rfind(|before| !history.are_apart(before, next)) else {
+            continue;
+        };
+        let is_kept = has_ended_by(history, before, next.span.start) && before.term < next.term;
+        verdict.check(Oracle::OneHolder, is_kept, || format!("{before:?}, then {next:?}"));
     }
+}
+
+/// Each lease, with the earlier ones of its name.
+pub(super) fn successions(history: &History) -> impl Iterator<Item = (&Tenure, Vec<&Tenure>)> {
+    // A process that was stalled may get a lease that is over already, and can see that.
+    let is_real = |tenure: &&Tenure| tenure.promised_until > tenure.span.start || tenure.last_act.is_some();
+    let mut by_name: BTreeMap<&str, Vec<&Tenure>> = BTreeMap::new();
+    history.tenures.iter().filter(is_real).map(move |next| {
+        let all = by_name.entry(&next.name).or_default();
+        let earlier = all.clone();
+        all.push(next);
+        (next, earlier)
+    })
+}
+
+/// Whether another holder may work `at` this time.
+pub(super) fn has_ended_by(history: &History, tenure: &Tenure, at: Duration) -> bool {
+    let has_stopped = history.while_alive(tenure.process, &tenure.span).end <= at;
+    let stopping = tenure.stopping_at.min(tenure.promised_until).min(at)..at;
+    tenure.promised_until.min(tenure.span.end).min(earliest_crash_release(history, tenure)) <= at
+        && tenure.verified_until <= at
+        && tenure.last_act.is_none_or(|act| act <= at)
+        && (has_stopped || Health::of_host(history, tenure.host).has_stall(&stopping))
 }
 
 /// When a restarted container may release this lease: a fence margin after it has found the note. Only the

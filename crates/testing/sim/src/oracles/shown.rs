@@ -15,6 +15,14 @@ const LEADER_DISCOVERY_TIME: Duration = Duration::from_secs(3);
 pub(super) fn samples(history: &History, verdict: &mut Verdict) {
     for sample in &history.samples {
         let latest = history.tenures.iter().filter(|tenure| tenure.span.start < sample.at);
+        // `moves::one_server` judges the holders on another server.
+        let own = history.tenures.iter().rfind(|tenure| {
+            tenure.process == sample.process
+                && (tenure.span.start < sample.at || Some(tenure.term) == sample.term)
+        });
+        let latest = latest.filter(|tenure| {
+            own.is_none_or(|own| own.span.end < sample.at || !history.are_apart(own, tenure))
+        });
         let latest = latest.max_by_key(|tenure| tenure.term);
         let error =
             false_positive(history, sample, latest).or_else(|| false_negative(history, sample, latest?));

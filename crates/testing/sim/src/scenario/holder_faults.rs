@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fastrand::Rng;
+use quorate_proto::TrustServers;
 use tokio::time::{sleep, timeout};
 
 use super::{fault_period_remaining, random_fault_duration, wait_for_next_event};
@@ -51,6 +52,8 @@ impl FaultInjector {
     async fn hit(&mut self, holder: usize) {
         // A majority that loses its data after a change is beyond the limits.
         let is_changing = !self.world.history().former_voters.is_empty();
+        // So is a trusted server that goes back to older data.
+        let is_trusted = self.world.history().trust != TrustServers::None;
 
         match self.rng.u8(..16) {
             0..4 => self.disable_host(holder).await,
@@ -70,7 +73,7 @@ impl FaultInjector {
                 let winner = self.next_winner().await;
                 self.disable_host(winner).await;
             }
-            10 if !is_changing => self.restore_backups(holder).await,
+            10 if !is_changing && !is_trusted => self.restore_backups(holder).await,
             _ => self.shut_down(holder),
         }
     }

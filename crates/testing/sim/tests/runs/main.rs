@@ -19,6 +19,7 @@ mod lock_forms;
 mod lock_queue;
 mod lock_requests;
 mod lock_timing;
+mod moves;
 mod once;
 mod pauses;
 mod placement;

@@ -1,0 +1,129 @@
+//! The rules for an address that moves while the old server stays up (docs/design/protocol.md §14).
+
+use std::time::Duration;
+
+use quorate_proto::TrustServers;
+
+use super::health::Health;
+use super::progress::RENEWAL_WINDOW;
+use super::safety::{has_ended_by, successions};
+use super::{Oracle, Verdict};
+use crate::addresses::Side;
+use crate::history::{History, Tenure};
+use crate::time::{Span, overlap, steps};
+
+/// For so long caches may keep the former address. One of several voters is checked as seldom.
+const SETTLING_TIME: Duration = Duration::from_mins(1);
+/// The pauses before a check gets its turn, and its round trips, at any TTL.
+const CHECK_TIME: Duration = Duration::from_millis(400 + 16 * 30);
+
+/// Two holders on different servers overlap only until one of them can have noticed the other server.
+pub(super) fn one_server(history: &History, verdict: &mut Verdict) {
+    for (next, earlier) in successions(history) {
+        let began = next.span.start;
+        for before in earlier.into_iter().filter(|before| history.are_apart(before, next)) {
+            let is_prevented = has_reserved(history, before, next) || must_check_first(history, next, before);
+            let mut together = steps(began..history.ended, history.ttl / 10)
+                .take_while(|&at| !has_ended_by(history, before, at) && !has_ended_by(history, next, at));
+            let error = together.find(|&at| {
+                // After its check, a holder finds its lease lost, and keeps what it has promised.
+                let noticing = at.saturating_sub(notice_time(history) + history.ttl).max(began)..at;
+                is_prevented
+                    || at >= began + notice_time(history) + history.ttl
+                        && (can_see(history, before, next, &noticing)
+                            || can_see(history, next, before, &noticing))
+            });
+            verdict.check(Oracle::OneServer, error.is_none(), || {
+                format!("both work at {:?}: {before:?}, and {next:?}", error.unwrap_or_default())
+            });
+        }
+    }
+}
+
+/// A holder has reserved its name so long after its address has moved.
+fn notice_time(history: &History) -> Duration {
+    let is_single = history.present_voters.len() == 1;
+    history.ttl * 3 / 5 + CHECK_TIME + if is_single { Duration::ZERO } else { SETTLING_TIME }
+}
+
+/// Whether `holder` had the time to reserve its name before `rival` began.
+fn has_reserved(history: &History, holder: &Tenure, rival: &Tenure) -> bool {
+    let mut since = rival.span.start.saturating_sub(notice_time(history));
+    // An election on a new memory waits for a TTL, so only a late address is an excuse.
+    let waits = history.present_voters.len() == 1
+        && history.trust == TrustServers::None
+        && history.priorities.contains_key(&rival.process)
+        && history.side_of(rival, 0) == Some(Side::Spare);
+    if waits {
+        since = since.max(history.address_changes().min().unwrap_or_default());
+    }
+    can_see(history, holder, rival, &(since..rival.span.start))
+        && (holder.span.start <= since || must_check_first(history, holder, rival))
+}
+
+/// Whether the grant of `winner` had to wait for a check that leads to the server of `rival`. A winner relies
+/// on the checks of those whose renewals it has seen within half a TTL.
+fn must_check_first(history: &History, winner: &Tenure, rival: &Tenure) -> bool {
+    let began = winner.span.start;
+    let lately = began.saturating_sub(notice_time(history) + history.ttl / 2)..began;
+    let mut predecessors = history.tenures.iter().filter(|one| {
+        overlap(&(one.span.start..one.promised_until), &lately) && history.are_apart(one, rival)
+    });
+    can_see(history, winner, rival, &lately) && predecessors.all(|one| can_see(history, one, rival, &lately))
+}
+
+/// Whether the addresses of `holder` have led to the servers of `rival` throughout the span, and no fault has
+/// hindered its checks.
+fn can_see(history: &History, holder: &Tenure, rival: &Tenure, span: &Span) -> bool {
+    let leads_there = |voter| {
+        history.side_of(rival, voter).is_none_or(|side| history.leads_to(holder.host, voter, side, span))
+    };
+    history.present_voters.clone().all(leads_there)
+        && history
+            .present_voters
+            .clone()
+            .any(|voter| history.side_of(holder, voter) != history.side_of(rival, voter))
+        && Health::of_host(history, holder.host).apart_from_moves().reaches_all_voters(span)
+}
+
+/// Else a fenced resource would refuse the only leader.
+pub(super) fn largest_term(history: &History, verdict: &mut Verdict) {
+    for (next, earlier) in successions(history).filter(|(next, _)| history.has_moved_by(next.span.start)) {
+        let has_led_with = |one: &Tenure| !has_ended_by(history, one, next.span.start);
+        if !earlier.iter().copied().any(has_led_with) {
+            let larger = earlier.iter().find(|before| before.term >= next.term);
+            verdict.check(Oracle::LargestTerm, larger.is_none(), || format!("{larger:?}, then {next:?}"));
+        }
+    }
+}
+
+/// The holder at a single voter keeps its lease although its address has moved, until it has to follow.
+pub(super) fn holders_stay(history: &History, verdict: &mut Verdict) {
+    for tenure in history.tenures.iter().filter(|_| history.present_voters.len() == 1) {
+        let at =
+            history.while_alive(tenure.process, &tenure.span).end.min(tenure.stopping_at).min(history.ended);
+        let renewing = at.saturating_sub(history.scaled(RENEWAL_WINDOW))..at;
+        if history.has_moved_by(at)
+            && Health::of_host(history, tenure.host).apart_from_moves().is_healthy(&renewing)
+            && !may_follow(history, tenure, at)
+        {
+            verdict.check(Oracle::LeaseKept, tenure.loss.is_none(), || format!("it has left: {tenure:?}"));
+        }
+    }
+}
+
+/// Whether the move has lasted, or another process holds a name there that this process wants, too.
+fn may_follow(history: &History, tenure: &Tenure, at: Duration) -> bool {
+    let Some(own) = history.side_of(tenure, 0) else { return false };
+    let has_led_away = |span: &Span| !history.leads_to(tenure.host, 0, own, span);
+    let lately = at.saturating_sub(2 * history.ttl)..at;
+    // A host's clock may be fast.
+    let has_lasted = has_led_away(&lately)
+        && has_led_away(&(Duration::ZERO..at.saturating_sub(SETTLING_TIME.mul_f64(0.995))));
+    let is_taken = history.grants.iter().any(|grant| {
+        grant.side == own.other()
+            && overlap(&(grant.span.start..grant.renewed_by(at) + history.ttl), &lately)
+            && history.waits.iter().any(|wait| wait.process == tenure.process && wait.name == grant.name)
+    });
+    has_lasted || is_taken && has_led_away(&(lately.start.saturating_sub(SETTLING_TIME)..at))
+}

@@ -1,0 +1,81 @@
+//! The moves after which two holders work, and for how long.
+
+use quorate_sim::oracles::Oracle;
+
+use super::*;
+
+/// The next check, and the renewal that finds the lease lost.
+const CATCH_UP_TIME: Duration = Duration::from_secs(7);
+
+fn assert_overlap_within(history: &History, limit: Duration) {
+    let overlap = longest_overlap(history);
+    assert!(!overlap.is_zero() && overlap <= limit, "{overlap:?}: {:#?}", history.tenures);
+}
+
+#[test]
+fn late_holder_stops_once_its_address_has_caught_up() {
+    let history = run_checked(async |world| {
+        leader_and_standbys(world, 0).await;
+        move_address(world, 1, NEVER);
+        candidate(world, 1);
+        sleep(2 * TTL).await;
+        assert_eq!(workers(world), 2);
+        move_address(world, 0, NEVER);
+        sleep(CATCH_UP_TIME).await;
+        assert_eq!(workers(world), 1);
+        sleep(2 * TTL).await;
+    });
+    assert_overlap_within(&history, TTL + CATCH_UP_TIME);
+}
+
+#[test]
+fn lock_on_unused_server_overlaps_only_until_next_check() {
+    let history = run_checked(async |world| {
+        leader_and_standbys(world, 0).await;
+        sleep(TTL).await;
+        world.network.next_request(links(0, 0), "confirm").await;
+        sleep(600 * MS).await;
+        move_address(world, None, NEVER);
+        result_of(world, 1, async |process| hold_lock(&process, &connect(&process), 3 * TTL).await).await;
+    });
+    assert_overlap_within(&history, CATCH_UP_TIME);
+}
+
+#[test]
+fn two_of_three_moved_voters_overlap_for_at_most_minute() {
+    let history = run_checked_with_voters(3, async |world| {
+        leader_and_standbys(world, 0).await;
+        for voter in 0..2 {
+            Fault::AddressMove(links(None, voter)).inject(world, NEVER);
+        }
+        candidate(world, 1);
+        sleep(MINUTE + 4 * TTL).await;
+        assert_eq!(workers(world), 1);
+    });
+    assert_overlap_within(&history, MINUTE);
+}
+
+#[test]
+fn oracles_detect_smaller_term_and_loss_after_move() {
+    type Lie = fn(&mut History);
+    let sound = run_checked(async |world| {
+        leader_and_standbys(world, 0).await;
+        move_address(world, 1, NEVER);
+        sleep(2 * TTL).await;
+        Fault::Shutdown(0).inject(world, MS);
+        candidate(world, 1);
+        sleep(4 * TTL).await;
+    });
+    let rows: [(Oracle, Lie); 3] = [
+        (Oracle::LargestTerm, |history| history.tenures[1].term = history.tenures[0].term),
+        (Oracle::Unmoved, |history| history.tenures[0].loss = Some((TTL, quorate_proto::EndReason::Lapsed))),
+        (Oracle::LeaseKept, |history| {
+            history.tenures[1].loss = Some((TTL, quorate_proto::EndReason::Lapsed))
+        }),
+    ];
+    for (oracle, lie) in rows {
+        let mut history = sound.clone();
+        lie(&mut history);
+        assert!(Verdict::of(&history).violations.contains_key(&oracle), "{oracle:?}");
+    }
+}
