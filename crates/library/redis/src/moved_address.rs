@@ -69,7 +69,7 @@ impl AddressStates {
 
     pub(super) fn record_response(&self, scope: &Scope, response: &VoterResponse, received: Moment) {
         if let VoterResponse::Observed(observation) = response {
-            self.update(scope, |state| state.record_poll(observation, received));
+            self.update(scope, |state| state.record_poll(scope.election(), observation, received));
         }
     }
 
@@ -88,9 +88,10 @@ impl AddressGuard<'_> {
     pub(super) fn start_check_if_due(&self) {
         let Some(claim) = self.claim() else { return };
         let is_only_voter = || self.scope.lists().is_quorum([&*self.scope.voter]);
-        let due = self.connection.address.update(self.scope, |state| {
-            state.begin_check_if_due(clock::now().at, claim.ttl, claim.kind, is_only_voter)
-        });
+        let due = self
+            .connection
+            .address
+            .update(self.scope, |state| state.begin_check_if_due(clock::now().at, &claim, is_only_voter));
         if let Some(due) = due {
             task::spawn(check::run(Arc::clone(self.voter), Arc::clone(self.connection), claim, due));
         }

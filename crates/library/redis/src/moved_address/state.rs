@@ -1,12 +1,13 @@
 //! When to check an address, and what the checks have found. This module is given the time, and does no I/O.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{Instance, LeaseKey, Moment, Observation};
 use tokio::sync::watch;
 
-use super::ClaimKind;
+use super::{Claim, ClaimKind};
 use crate::VoterErrorKind;
 use crate::voter_connection::VoterConnection;
 
@@ -29,8 +30,9 @@ pub(super) struct AddressState {
     checked: Moment,
     /// When the address last led to the server of the open connection.
     confirmed: Moment,
-    /// When a holder last renewed, as polls show. That holder has checked about then.
-    renewed: Option<Moment>,
+    /// For each name, when its holder last renewed, as polls show. That holder has checked about then, and has
+    /// reserved the name if need be.
+    renewed: HashMap<Box<str>, Moment>,
     /// The instance of the data behind the open connection.
     instance: Option<Instance>,
     running: Option<RunningCheck>,
@@ -87,7 +89,7 @@ impl AddressState {
         Self {
             checked: opened,
             confirmed: opened,
-            renewed: None,
+            renewed: HashMap::new(),
             instance: None,
             running: None,
             failure: None,
@@ -103,23 +105,32 @@ impl AddressState {
         self.other = None;
     }
 
-    pub(super) fn record_poll(&mut self, observation: &Observation, received: Moment) {
+    pub(super) fn record_poll(&mut self, name: &str, observation: &Observation, received: Moment) {
         let instance = *self.instance.insert(observation.memory.instance);
         // A proxy may have led the open connection to the other server, too.
         self.other.take_if(|other| other.ours != instance);
         if let Observation { key: LeaseKey::Holders { left }, ttl: Some(ttl), .. } = *observation {
             let renewed = received.minus(ttl.saturating_sub(left));
-            self.renewed = Some(self.renewed.map_or(renewed, |before| before.latest(renewed)));
+            if let Some(before) = self.renewed.get_mut(name) {
+                *before = before.latest(renewed);
+                return;
+            }
+            // Names come and go. Forgetting one too early only makes its next handover wait for a check.
+            if self.renewed.len() == self.renewed.capacity() {
+                self.renewed.retain(|_, &mut at| received.leader_elapsed(at) < ttl);
+                self.renewed.reserve(self.renewed.len());
+            }
+            self.renewed.insert(name.into(), renewed);
         }
     }
 
     pub(super) fn begin_check_if_due(
         &mut self,
         now: Moment,
-        ttl: Duration,
-        kind: ClaimKind,
+        claim: &Claim,
         is_only_voter: impl FnOnce() -> bool,
     ) -> Option<DueCheck> {
+        let ttl = claim.ttl;
         let unchecked = now.leader_elapsed(self.checked);
         if unchecked < (ttl / CHECKS_PER_TTL).min(SLOW_INTERVAL) || self.running_check().is_some() {
             return None;
@@ -134,8 +145,9 @@ impl AddressState {
         }
 
         // A predecessor that has just renewed has checked, too, and its reservation outlasts this check.
-        let is_covered = kind != ClaimKind::Acquisition
-            && self.renewed.is_some_and(|renewed| now.leader_elapsed(renewed) < ttl / 2);
+        let renewed = self.renewed.get(claim.scope.election());
+        let is_covered = claim.kind != ClaimKind::Acquisition
+            && renewed.is_some_and(|&renewed| now.leader_elapsed(renewed) < ttl / 2);
         let is_overdue = unchecked >= ttl / 2 && !is_covered;
         let (running, end) = watch::channel(());
         self.checked = now;

@@ -184,6 +184,30 @@ fn idle_client_does_not_get_lock_that_is_held_on_new_server() {
     }));
 }
 
+/// The holder of the other name reserves only that name.
+#[test]
+fn standby_of_another_name_does_not_get_lock_that_is_held_on_new_server() {
+    assert_no_overlap(&run_checked(async |world| {
+        let_voters_join(world).await;
+        world.start(2, async |process| {
+            let _other = connect(&process).lock("other").take().await.unwrap();
+            sleep(NEVER).await;
+        });
+        sleep(SECOND).await;
+        let waiting = world.start(0, async |process| {
+            let voters = connect(&process);
+            let _standby = Election::builder("other").start(&voters).unwrap();
+            sleep(3 * TTL).await;
+            hold_lock(&process, &voters, SECOND).await;
+        });
+        sleep(SECOND).await;
+        move_address(world, None, NEVER);
+        world.start(1, async |process| hold_lock(&process, &connect(&process), 3 * TTL).await);
+        waiting.ended.cancelled().await;
+        assert_eq!(holders(world), [1, 0]);
+    }));
+}
+
 /// The process checks all the time for its other name, so only the reservation finds the rival.
 #[test]
 fn client_that_knows_of_move_does_not_get_lock_that_is_held_on_new_server() {
