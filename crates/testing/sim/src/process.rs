@@ -24,6 +24,9 @@ use crate::world::{VOTER_NAMES, World};
 const POLLS_PER_LATE_POLL: u32 = 200;
 /// The CPU time of one poll. For the rest of a longer turn, the process is throttled or other processes run.
 const CPU_MICROS_PER_POLL: u64 = 20;
+const MAX_WALL_AHEAD_MS: u64 = 200;
+/// By how much the rates of two hosts' clocks may differ.
+const RATE_SPREAD: f64 = 0.008;
 
 thread_local! {
     /// The number of the process that has had the last turn, for the log.
@@ -77,13 +80,18 @@ struct Task {
     awaited: Option<(Duration, Pin<Box<Sleep>>)>,
 }
 
+/// How far the wall clocks of two hosts may differ `at` this time.
+pub(crate) fn max_clock_skew(at: Duration) -> Duration {
+    Duration::from_millis(MAX_WALL_AHEAD_MS) + at.mul_f64(RATE_SPREAD)
+}
+
 impl Host {
     pub(crate) fn random(number: usize, rng: &mut Rng) -> Self {
         Self {
             number,
             uptime_at_start: Duration::from_millis(rng.u64(100_000..1_000_000_000)),
-            wall_ahead: time::random_duration_ms(rng, 1..200),
-            rate: 0.996 + 0.008 * rng.f64(),
+            wall_ahead: time::random_duration_ms(rng, 1..MAX_WALL_AHEAD_MS),
+            rate: 0.996 + RATE_SPREAD * rng.f64(),
             turn: Duration::from_micros(rng.u64(20..200)),
         }
     }

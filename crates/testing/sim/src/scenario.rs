@@ -171,6 +171,12 @@ impl Scenario {
         }
     }
 
+    /// Whether an address moves.
+    #[must_use]
+    pub fn has_move(self) -> bool {
+        self.address_move.is_some()
+    }
+
     /// Whether the oracle is meant to apply in a good part of such runs.
     #[must_use]
     pub fn is_covered_by(self, oracle: Oracle) -> bool {
@@ -180,7 +186,7 @@ impl Scenario {
             Oracle::OneHolder | Oracle::Validity | Oracle::LeaseKept => true,
             Oracle::Failover | Oracle::Handover => workload != Workload::Cron,
             Oracle::Churn => matches!(workload, Workload::Election | Workload::Set | Workload::Rollouts(_)),
-            Oracle::Unmoved | Oracle::LargestTerm | Oracle::OneServer => self.address_move.is_some(),
+            Oracle::Unmoved | Oracle::LargestTerm | Oracle::OneServer => self.has_move(),
             Oracle::CrashRelease => self.kills_containers,
             Oracle::Once => workload == Workload::Cron,
             Oracle::Shown | Oracle::QuickHandover | Oracle::NoBlame => workload == Workload::Election,

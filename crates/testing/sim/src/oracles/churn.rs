@@ -177,6 +177,7 @@ impl<'a> TenureEnd<'a> {
 
         is_switching
             || is_retry
+            || self.next.is_some_and(|next| history.are_apart(self.tenure, next))
             || !self.is_recorded(history)
             || match self.cause {
                 Cause::Crash | Cause::LossOrFailure | Cause::Switchover | Cause::Eviction => true,

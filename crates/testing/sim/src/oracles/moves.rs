@@ -9,7 +9,8 @@ use super::progress::RENEWAL_WINDOW;
 use super::safety::{has_ended_by, successions};
 use super::{Oracle, Verdict};
 use crate::addresses::Side;
-use crate::history::{History, Tenure};
+use crate::history::{Grant, History, Tenure};
+use crate::process::max_clock_skew;
 use crate::time::{Span, overlap, steps};
 
 /// For so long caches may keep the former address. One of several voters is checked as seldom.
@@ -91,7 +92,12 @@ pub(super) fn largest_term(history: &History, verdict: &mut Verdict) {
     for (next, earlier) in successions(history).filter(|(next, _)| history.has_moved_by(next.span.start)) {
         let has_led_with = |one: &Tenure| !has_ended_by(history, one, next.span.start);
         if !earlier.iter().copied().any(has_led_with) {
-            let larger = earlier.iter().find(|before| before.term >= next.term);
+            // Only the hosts' wall clocks order the terms of two servers.
+            let is_ordered = |before: &Tenure| {
+                before.span.start + max_clock_skew(next.span.start) < next.span.start
+                    || !history.are_apart(before, next)
+            };
+            let larger = earlier.iter().find(|before| before.term >= next.term && is_ordered(before));
             verdict.check(Oracle::LargestTerm, larger.is_none(), || format!("{larger:?}, then {next:?}"));
         }
     }
@@ -106,10 +112,19 @@ pub(super) fn holders_stay(history: &History, verdict: &mut Verdict) {
         if history.has_moved_by(at)
             && Health::of_host(history, tenure.host).apart_from_moves().is_healthy(&renewing)
             && !may_follow(history, tenure, at)
+            && !may_look_restored(history, tenure, at)
         {
             verdict.check(Oracle::LeaseKept, tenure.loss.is_none(), || format!("it has left: {tenure:?}"));
         }
     }
+}
+
+/// A process that has seen later versions in the other copy of a trusted memory takes this copy for a backup.
+fn may_look_restored(history: &History, tenure: &Tenure, at: Duration) -> bool {
+    let is_later = |grant: &Grant| {
+        Some(grant.side.other()) == history.side_of(tenure, 0) && history.has_moved_by(grant.renewed_by(at))
+    };
+    history.trust != TrustServers::None && history.grants.iter().any(is_later)
 }
 
 /// Whether the move has lasted, or another process holds a name there that this process wants, too.

@@ -72,7 +72,7 @@ impl Scripts {
         let call = |function| to_reply(&self.run.call((function, list(keys), list(arguments))).unwrap());
         let Some(without_fast_path) = &script.without_fast_path else { return Ok(call(&script.function)) };
         let server = || self.server.lock().unwrap();
-        let copy = server().without_clients();
+        let copy = server().without_messages();
         let real = std::mem::replace(&mut *server(), copy);
         let expected = call(without_fast_path);
         let copy = std::mem::replace(&mut *server(), real);

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use fastrand::Rng;
-use tokio::sync::mpsc::UnboundedSender;
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use super::keyspace::Keyspace;
 use super::resp::{Bytes, Outcome, Reply};
@@ -48,8 +48,10 @@ impl Server {
     }
 
     /// A copy, whose messages nobody gets.
-    pub(super) fn without_clients(&self) -> Self {
-        Self { clients: BTreeMap::new(), ..self.clone() }
+    pub(super) fn without_messages(&self) -> Self {
+        let mut copy = self.clone();
+        copy.clients.values_mut().for_each(|client| client.output = unbounded_channel().0);
+        copy
     }
 
     pub(super) fn set_time(&mut self, wall_us: i64) {
@@ -75,9 +77,9 @@ impl Server {
             ("publish", [channel, text]) => {
                 let message =
                     Reply::Push(vec![Reply::bulk("message"), Reply::bulk(channel), Reply::bulk(text)]);
-                let reached =
-                    self.listeners(channel).filter(|client| client.output.send(message.clone()).is_ok());
-                Ok(Reply::count(reached.count()))
+                // The clients of a copy get nothing, but count.
+                self.listeners(channel).for_each(|client| drop(client.output.send(message.clone())));
+                Ok(Reply::count(self.listeners(channel).count()))
             }
             ("pubsub", [verb, channels @ ..]) if verb.eq_ignore_ascii_case(b"numsub") => {
                 let row = |channel| [Reply::bulk(channel), Reply::count(self.listeners(channel).count())];
