@@ -127,7 +127,7 @@ formerVoters: []
 voterChange:
   ## @param voterChange.stage Stage of the change as `quorate status` shows it, if the chart cannot find it out. `finished` lets an upgrade remove the former voters. `prepared` lets it alter or abandon the change
   stage: ""
-## @param votersChanged Set `iStoppedEverything` to confirm an upgrade that changes `trustServers`, `election` or `keyPrefix`, or that changes the voters without listing the former ones
+## @param votersChanged Set `iStoppedEverything` to confirm an upgrade that changes `trustServers`, `election` or `keyPrefix`, or that changes the voters without listing the former ones. Clear it afterwards
 votersChanged: ""
 
 ## @section The container

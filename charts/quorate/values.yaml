@@ -355,7 +355,7 @@ voterChange:
   stage: ""
 ## @param resetVoters Run `quorate reset` at the end of each upgrade, which removes what the voters store for `keyPrefix`. It needs `replicas=0`
 resetVoters: false
-## @param votersChanged Set `iStoppedEverything` to confirm an upgrade that changes `trustServers`, `election` or `keyPrefix`, or that changes the voters without listing the former ones
+## @param votersChanged Set `iStoppedEverything` to confirm an upgrade that changes `trustServers`, `election` or `keyPrefix`, or that changes the voters without listing the former ones. Clear it afterwards
 votersChanged: ""
 
 ## @section Show the leader in the cluster
@@ -531,9 +531,9 @@ extraObjects: []
 service:
   ## @param service.port Port of the HTTP API. For a port below 1024, the Pods get the sysctl that lets any user bind it
   port: 9797
-  ## @param service.type Type of the leader's Service: `ClusterIP`, `NodePort` or `LoadBalancer`. It also exposes `/status` and `/metrics`
+  ## @param service.type Type of the leader's Service: `ClusterIP`, `NodePort` or `LoadBalancer`. The latter two publish `work.ports`. They publish Quorate's own port, which needs no login, only if there are none or `service.nodePort` is set
   type: ClusterIP
-  ## @param service.nodePort Node port of the leader's Service, for the types `NodePort` and `LoadBalancer`. By default Kubernetes chooses one
+  ## @param service.nodePort Publish Quorate's own port at this node port, for the types `NodePort` and `LoadBalancer`
   nodePort: ""
   ## @param service.loadBalancerIP IP address of the load balancer, if your cloud lets you choose it
   loadBalancerIP: ""
@@ -552,7 +552,7 @@ service:
   ## @param service.ipFamilies IP families in order of preference: `IPv4`, `IPv6` or both
   ipFamilies: []
 networkPolicy:
-  ## @param networkPolicy.enabled Create network policies. Candidates may then reach only DNS, Istio's port 15012, the voters' ports and, for `gates`, the API server. In mode `exec`, egress is limited only if you set `networkPolicy.extraEgress`
+  ## @param networkPolicy.enabled Create network policies. Candidates may then reach only DNS, Istio's port 15012, the voters' ports and, for `gates`, the API server. In mode `exec`, egress is limited only if you set `networkPolicy.extraEgress`, and ingress only if you set `networkPolicy.extraIngress`
   enabled: true
   ## @param networkPolicy.announcedPorts [array] Ports of the servers that Sentinels or a Redis Cluster announce, which are not in the voter's URL. Defaults to 6379
   announcedPorts: [6379]
@@ -560,8 +560,10 @@ networkPolicy:
   apiServerPorts: [443, 6443]
   ## @param networkPolicy.extraEgress Additional egress rules for the candidates and their work
   extraEgress: []
-  ## @param networkPolicy.extraIngress Additional ingress rules for the candidates and their work, such as for the proxies of a service mesh
+  ## @param networkPolicy.extraIngress Additional ingress rules for the candidates and their work, such as for the proxies of a service mesh. The chart adds a rule for Quorate's own port. In mode `exec`, list the work's ports here
   extraIngress: []
+  ## @param networkPolicy.keepOpenPorts In mode `exec`, keep admitting every source to the work's ports if the installed policy does so, or the chart cannot see the cluster. Set `false` once your own rules admit the work's clients and Prometheus
+  keepOpenPorts: true
 
 ## @section Pods of helm test and of the hooks
 

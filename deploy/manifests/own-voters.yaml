@@ -21,7 +21,6 @@ spec:
     # The Pod of `helm test` reaches what candidates reach.
     matchExpressions:
       - {key: app.kubernetes.io/component, operator: In, values: [candidate, check]}
-  # What work reaches is known to its owner alone.
   policyTypes: [Ingress, Egress]
   ingress:
     # Workers ask, monitoring scrapes.

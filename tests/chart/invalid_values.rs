@@ -49,7 +49,7 @@ const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
     ),
     (&["mode=exec"], &["repository", "tag", "command"]),
     (&[WORK, "work.options[0]=--", "extraArgs[0]=--on-exit=exit"], &["options", "extraArgs"]),
-    (&[WORK, "work.ports[0].name=http", "work.ports[0].containerPort=8080"], &["ports", "name"]),
+    (&[WORK, "work.ports[0].name=http", "work.ports[0].containerPort=8080"], &["work.ports", "http"]),
     (&["work.command[0]=orders"], &["mode", "exec"]),
     (&["work.statusFile=true"], &["mode", "exec"]),
     (&["podMonitor.enabled=true", "serviceMonitor.enabled=true"], &["serviceMonitor", "false"]),

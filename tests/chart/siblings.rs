@@ -72,8 +72,17 @@ fn subcharts_sharing_default_election_are_rejected() {
             for words in ["both elect space-release", "orders.election and billing.election"] {
                 assert!(reported.contains(words), "{reported}");
             }
-            for apart in ["orders.election=orders", "billing.keyPrefix=billing"] {
-                assert_eq!(render_error(helm, &parent, apart), None, "{helm} {apart}");
+            assert!(!reported.contains("present name"), "{reported}");
+            assert_eq!(render_error(helm, &parent, "orders.election=orders"), None, "{helm}");
+
+            let other_voters =
+                "billing.voters[0].name=x,billing.voters[0].url=redis://x,billing.allowSingleVoter=true";
+            for apart in ["billing.keyPrefix=billing", other_voters] {
+                let reported = render_error(helm, &parent, apart).unwrap();
+                let (_, advice) = reported.split_once("keep their present name instead: set ").unwrap();
+                let present = advice.split_whitespace().next().unwrap();
+                assert!(present.ends_with(".election=space-release"), "{reported}");
+                assert_eq!(render_error(helm, &parent, &format!("{apart},{present}")), None, "{helm}");
             }
         }
         // Without candidates it may be there for its voters alone.

@@ -46,7 +46,7 @@ pub fn upgrade_error(installed: &[&str], more: &[&str]) -> Option<String> {
 }
 
 /// The same where the installed release left these annotations.
-fn upgrade_error_with_annotations(notes: &Value, more: &[&str]) -> Option<String> {
+pub fn upgrade_error_with_annotations(notes: &Value, more: &[&str]) -> Option<String> {
     let folder = tempfile::tempdir().unwrap();
     write_parent_chart(
         folder.path(),

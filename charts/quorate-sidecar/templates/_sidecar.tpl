@@ -10,16 +10,7 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate-sidecar.labels" . | nindent 4 }}
   annotations:
-    # What the next upgrade is compared with.
-    quorate.dev/election: {{ include "quorate-sidecar.qualifiedElection" . | quote }}
-    quorate.dev/voters: {{ include "quorate-sidecar.votersAnnotation" . | quote }}
-    quorate.dev/ttl-ms: {{ include "quorate-sidecar.ttlMilliseconds" . | quote }}
-    {{- with include "quorate-sidecar.trustServers" . }}
-    quorate.dev/trust-servers: {{ . }}
-    {{- end }}
-    {{- if include "quorate-sidecar.hasRollbackGuard" . }}
-    quorate.dev/voter-history: {{ include "quorate-sidecar.voterHistory" . | quote }}
-    {{- end }}
+    {{- include "quorate-sidecar.upgradeAnnotations" . | nindent 4 }}
 data:
   quorate.yaml: |
     {{- include "quorate-sidecar.configuration" . | nindent 4 }}

@@ -74,6 +74,14 @@ app.kubernetes.io/component: voter
   {{- default (ternary (include "quorate.fullname" .) "default" .Values.serviceAccount.create) .Values.serviceAccount.name -}}
 {{- end -}}
 
+{{/* Not empty if the chart can compare the values with the installed release. Without a cluster `lookup` gives nothing, and with one at
+least an empty list. */}}
+{{- define "quorate.seesCluster" -}}
+  {{- if not .Values.renderedOnly -}}
+    {{- if or (lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .)) (lookup "v1" "ConfigMap" .Release.Namespace "") }}true{{ end -}}
+  {{- end -}}
+{{- end -}}
+
 {{/* The number of candidates, or the autoscaler's minimum. `replicas: 0` always stops all candidates, which a reset of the voters
 needs. */}}
 {{- define "quorate.replicas" -}}

@@ -1,5 +1,20 @@
-{{/* The checks of an upgrade that only this chart has: for a change of voters, and for namespaces with injected Pods. They take the
+{{/* The checks of an upgrade that only this chart has: for the worker, a change of voters, and namespaces with injected Pods. They take the
 results of `lookup` as arguments, so that they can be tested without a cluster. */}}
+
+{{/* Refuses to replace a running worker with idle candidates, as an upgrade does that lacks the release's values. Takes the root and
+the installed Deployment. */}}
+{{- define "quorate.validateWorkerKept" -}}
+  {{- $root := index . 0 -}}
+  {{- $installed := index . 1 -}}
+  {{- $isOwn := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $installed) $root.Release.Name -}}
+  {{- if and $isOwn (dig "spec" "replicas" 0 $installed) (ne $root.Values.mode "exec") (ne (include "quorate.replicas" $root) "0") -}}
+    {{- range $installed.spec.template.spec.containers -}}
+      {{- if and (eq .name "work") (has "/opt/quorate/quorate" (default list .command)) -}}
+        {{- fail "quorate: this upgrade would replace the worker with idle candidates, because its values lack mode=exec: add --reuse-values, or give your values again. To remove the worker, first upgrade with --reuse-values and replicas=0" -}}
+      {{- end -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
 
 {{/* The end of an error message: how to keep the installed voters as former voters. Takes the root and the installed voters,
 encoded. */}}

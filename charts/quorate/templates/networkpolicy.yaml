@@ -1,4 +1,9 @@
-{{- if .Values.networkPolicy.enabled }}
+{{- /* Only the owner of the work knows what it reaches, and who may reach it. */}}
+{{- $opensWorkPorts := or (ne .Values.mode "exec") (include "quorate.keepsOpenPorts" .) }}
+{{- $limitsIngress := or $opensWorkPorts .Values.networkPolicy.extraIngress }}
+{{- $limitsEgress := or (ne .Values.mode "exec") .Values.networkPolicy.extraEgress }}
+{{- /* A policy with empty `policyTypes` would deny all ingress. */}}
+{{- if and .Values.networkPolicy.enabled (or $limitsIngress $limitsEgress) }}
 {{- $voterPorts := dict }}
 {{- range include "quorate.allVoters" . | fromYamlArray }}
 {{- if not .isBundled }}
@@ -24,19 +29,21 @@ spec:
     # The Pod of `helm test` reaches what candidates reach.
     matchExpressions:
       - {key: app.kubernetes.io/component, operator: In, values: [candidate, check]}
-  # What work reaches is known to its owner alone.
-  {{- $limitsEgress := or (ne .Values.mode "exec") .Values.networkPolicy.extraEgress }}
-  policyTypes: [Ingress{{ if $limitsEgress }}, Egress{{ end }}]
+  policyTypes: [{{ list (and $limitsIngress "Ingress") (and $limitsEgress "Egress") | compact | join ", " }}]
+  {{- if $limitsIngress }}
   ingress:
     # Workers ask, monitoring scrapes.
     - ports:
         - {port: http, protocol: TCP}
+        {{- if $opensWorkPorts }}
         {{- range .Values.work.ports }}
         - {port: {{ .name }}, protocol: {{ default "TCP" .protocol }}}
+        {{- end }}
         {{- end }}
     {{- with .Values.networkPolicy.extraIngress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
+  {{- end }}
   {{- if $limitsEgress }}
   egress:
     {{- include "quorate.platformEgress" . | nindent 4 }}

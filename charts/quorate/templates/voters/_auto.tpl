@@ -24,8 +24,7 @@ values. */}}
   {{- $installed := lookup "v1" "ConfigMap" $namespace $fullname | dig "metadata" "annotations" dict -}}
   {{- /* Only `helm lint` renders a release that is neither installed nor upgraded. */ -}}
   {{- if and (eq .Release.Name "test-release") (not .Release.IsInstall) (not .Release.IsUpgrade) -}}
-    {{- /* Without a cluster `lookup` gives nothing, and with one at least an empty list. */ -}}
-  {{- else if or .Values.renderedOnly (not (or $installed (lookup "v1" "ConfigMap" $namespace ""))) -}}
+  {{- else if not (include "quorate.seesCluster" .) -}}
     the chart cannot see the cluster.
     {{- if not .Values.renderedOnly }}{{ "\n" }}For a preview, add --set bundledVoters.enabled=true.{{ end }}
     {{- "\n" }}To deploy rendered manifests, {{ if not .Values.renderedOnly }}also set renderedOnly=true, and {{ end }}follow the guide (docs/kubernetes/platforms.md#rendered-manifests).
