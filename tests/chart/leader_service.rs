@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
+use quorate_testkit::manual::page;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
@@ -138,14 +139,49 @@ fn notes_describe_routing_once() {
     }
 }
 
-/// Helm 3 takes a Ready pod for a passed trial, so the example keeps leader readiness.
+/// Helm 4 and `kubectl rollout status` wait until all pods are Ready.
 #[test]
-fn example_routes_by_label_and_keeps_leader_readiness() {
+fn example_routes_by_label_and_has_ready_standbys() {
     for helm in HELMS {
         let all = objects(&rendered_with(helm, &example(), &BUNDLED_VOTERS));
         assert!(publishes_unready_pods(&all), "{helm}");
-        let strategy = &object(&all, "Deployment", "")["spec"]["strategy"];
-        assert_eq!(strategy["rollingUpdate"]["maxUnavailable"], "99%", "{helm}");
+        let text = object(&all, "ConfigMap", "release-quorate")["data"]["quorate.yaml"].as_str().unwrap();
+        let configuration: Value = serde_yaml::from_str(text).unwrap();
+        assert_eq!(configuration["readiness"], "candidate", "{helm}");
+        assert_eq!(configuration["election"], "space-release", "a second release has its own election");
+        assert_eq!(configuration["gates"]["podDeletionCost"]["enabled"], true, "{helm}");
+    }
+}
+
+#[test]
+fn documented_fallback_needs_no_role_and_keeps_leader_service() {
+    let guide = page("kubernetes/install.md");
+    let remedy = guide.lines().find(|row| row.contains("RBAC permissions not currently held")).unwrap();
+    let flags = remedy.split('`').filter(|code| code.starts_with("--set ")).flat_map(str::split_whitespace);
+    let flags: Vec<_> = flags.chain(BUNDLED_VOTERS).collect();
+    let all = objects(&rendered_with("helm-4", &example(), &flags));
+    assert!(all.iter().all(|one| one["kind"] != "Role"));
+    assert_eq!(
+        object(&all, "Deployment", "")["spec"]["template"]["spec"]["automountServiceAccountToken"],
+        false
+    );
+    assert!(!publishes_unready_pods(&all));
+}
+
+#[test]
+fn external_service_has_quorate_port_only_if_named_or_alone() {
+    let web = json!([{"name": "web", "containerPort": 8080}]);
+    for (service, ports, expected) in [
+        (json!({"type": "LoadBalancer"}), &web, &[8080][..]),
+        (json!({"type": "NodePort"}), &web, &[8080]),
+        (json!({"type": "NodePort", "nodePort": 30797}), &web, &[9797, 8080]),
+        (json!({"type": "LoadBalancer"}), &json!([]), &[9797]),
+        (json!({"type": "ClusterIP"}), &web, &[9797, 8080]),
+    ] {
+        let all = labelled_worker(json!({"service": service, "work": {"ports": ports}})).objects();
+        let published = object(&all, "Service", "-leader")["spec"]["ports"].as_array().unwrap();
+        let published: Vec<_> = published.iter().map(|port| port["port"].as_u64().unwrap()).collect();
+        assert_eq!(published, expected, "{service}");
     }
 }
 

@@ -69,16 +69,14 @@ fn notes_of_readme_example_fit_on_screen() {
     let example = repo_root().join("deploy/examples/worker-values.yaml");
     let text = stdout_of(tool("helm-4").args(install).args([example, chart()]).args(BUNDLED_VOTERS));
     let parts = [
-        "3 bundled voters, and 3 candidates in the election orders",
+        "3 bundled voters, and 3 candidates in the election default-leader",
         "a former leader may get requests",
         "-- /opt/quorate/quorate status",
         "--reuse-values --set prometheusRule.enabled=true,podMonitor.enabled=true",
         "fail with this cluster",
         "An uninstall stops all singletons",
-        "`kubectl rollout status`",
-        "another would delete the last good Pod",
     ];
-    assert_short_and_in_order(text.split_once("\nNOTES:\n").unwrap().1, 24, &parts);
+    assert_short_and_in_order(text.split_once("\nNOTES:\n").unwrap().1, 21, &parts);
 }
 
 #[test]

@@ -43,7 +43,7 @@ fn measure<const N: usize, Undo>(
     let responses: [Responses; N] = std::array::from_fn(|_| Responses::default());
     let await_responses = |pods: &[Value; N]| {
         let since = boot_time() + SETTLE_TIME;
-        eventually("each Ready pod responds, also at its Service", TEST_TIMEOUT, || {
+        eventually("each worker responds, also at its Service", TEST_TIMEOUT, || {
             responses.iter().zip(pods).all(|(Responses { worker, service, .. }, pod)| {
                 worker.has_response(&name(pod), since) && service.has_response(&name(pod), since)
             })

@@ -1,112 +1,13 @@
 //! Releases of the README's example, as the clients of its Service see them.
 
-use std::process::Stdio;
-use std::sync::mpsc::Receiver;
-
 use nix::sys::signal::Signal;
-use quorate_testkit::process::{Process, outcome};
-use serde_json::json;
 
-use super::documented::Terminal;
-use super::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, eventually, is_ready, name};
+use super::example::{EndpointWatch, Example, UPGRADE, worker};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, eventually};
 use super::local_cluster::LocalCluster;
-use super::watch::CANDIDATES;
 use super::work::Container;
 
-const UPGRADE: &str =
-    "helm upgrade --install leader charts/quorate --values deploy/examples/worker-values.yaml";
-
-/// The example in a namespace, and a client of its Service.
-struct Example<'a> {
-    namespace: &'a TestNamespace,
-    terminal: Terminal,
-}
-
-impl<'a> Example<'a> {
-    fn install(namespace: &'a TestNamespace, helm: &str, command: &str) -> Self {
-        let terminal = Terminal::with_helm(namespace, helm);
-        terminal.run("kubectl run client --image=busybox:1.36.1 -- sleep 3600");
-        terminal.run(command);
-        Self { namespace, terminal }
-    }
-
-    /// The pod that responds at the Service.
-    fn responder(&self) -> Option<String> {
-        let request = "timeout 10 kubectl exec client -- wget -qO- http://leader-quorate-leader:8080";
-        let page = outcome(self.terminal.command(request).output().unwrap()).ok()?;
-        Some(page.trim().to_owned())
-    }
-
-    fn await_responder(&self, what: &str, is_expected: impl Fn(&str) -> bool) -> String {
-        let mut responder = None;
-        eventually(what, TEST_TIMEOUT, || {
-            responder = self.responder().filter(|pod| is_expected(pod));
-            responder.is_some()
-        });
-        responder.unwrap()
-    }
-
-    fn candidates(&self) -> Vec<String> {
-        self.namespace.pods(CANDIDATES).iter().map(name).collect()
-    }
-
-    fn is_ready(&self, pod: &str) -> bool {
-        self.namespace.pods(CANDIDATES).iter().any(|one| name(one) == pod && is_ready(one))
-    }
-
-    /// Waits until only pods of the newest revision are left and a Ready one responds, and returns that pod.
-    fn await_rollout(&self) -> String {
-        eventually("the rollout has ended", TEST_TIMEOUT, || {
-            let deployment = self.namespace.get(&["deployment/leader-quorate"]);
-            let status = &deployment["status"];
-            status["observedGeneration"] == deployment["metadata"]["generation"]
-                && status["updatedReplicas"] == 3
-                && status["replicas"] == 3
-        });
-        self.await_responder("a Ready pod responds", |pod| self.is_ready(pod))
-    }
-}
-
-/// Helm's flag for a release whose worker is this script.
-fn worker(script: &str) -> String {
-    format!("--set-json 'work.command={}'", json!(["sh", "-c", script]))
-}
-
-/// Records each state of the Service's endpoints.
-struct EndpointWatch {
-    _kubectl: Process,
-    /// For each state, the pods that get traffic, separated by blanks.
-    states: Receiver<String>,
-    first: String,
-}
-
-impl EndpointWatch {
-    fn start(namespace: &TestNamespace) -> Self {
-        let mut command = namespace.kubectl(&[
-            "get",
-            "endpointslices",
-            "--watch",
-            "--selector=kubernetes.io/service-name=leader-quorate-leader",
-            "--template={{range .endpoints}}{{if .conditions.ready}}{{.targetRef.name}} {{end}}{{end}}{{println}}",
-        ]);
-        let mut kubectl = Process(command.stdout(Stdio::piped()).spawn().unwrap());
-        let states = kubectl.lines();
-        let first = states.recv_timeout(TEST_TIMEOUT).unwrap();
-        Self { _kubectl: kubectl, states, first }
-    }
-
-    /// The pods that got traffic, in order, until it has moved to `last`. Asserts that no two got it at the same time.
-    fn pods_until(self, last: &str) -> Vec<String> {
-        let mut pods = vec![self.first.trim().to_owned()];
-        while pods.len() < 2 || pods.last().unwrap() != last {
-            let state = self.states.recv_timeout(TEST_TIMEOUT).unwrap_or_else(|_| panic!("only {pods:?}"));
-            assert!(state.split_whitespace().count() <= 1, "two endpoints after {pods:?}: {state}");
-            pods.extend(state.split_whitespace().map(str::to_owned));
-            pods.dedup();
-        }
-        pods
-    }
-}
+const ROLLOUT_STATUS: &str = "kubectl rollout status deployment/leader-quorate";
 
 #[test]
 fn service_responds_from_new_pod_during_its_trial() {
@@ -176,7 +77,7 @@ fn helm_3_atomic_rolls_back_release_that_serves_and_then_crashes() {
 
     let crashing = worker("hostname >/tmp/index.html; httpd -p 8080 -h /tmp; sleep 15; exit 3");
     let upgrade = format!("{UPGRADE} --atomic --timeout=90s --set minReadySeconds=60 {crashing}");
-    let error = outcome(example.terminal.command(&upgrade).output().unwrap()).unwrap_err();
+    let error = example.error(&upgrade);
     assert!(error.contains("has been rolled back"), "{error}");
 
     assert_eq!(example.await_rollout(), good);
@@ -184,8 +85,50 @@ fn helm_3_atomic_rolls_back_release_that_serves_and_then_crashes() {
     assert!(served.len() == 3 && !good_pods.contains(&served[1]), "only the pod on trial served: {served:?}");
 }
 
+/// `release` is the command of a pipeline, which gets Helm's flags and a timeout. Returns the error of the broken release.
+fn release_good_and_broken(helm: &str, release: impl Fn(&str, &str) -> String) -> String {
+    let namespace = TestNamespace::new("judged");
+    let example = Example::install(&namespace, helm, &release("", "3m"));
+    let first = example.await_rollout();
+
+    let endpoints = EndpointWatch::start(&namespace);
+    let second_version = "--set podAnnotations.version=second";
+    example.terminal.run(&release(second_version, "3m"));
+    let good = example.await_rollout();
+    assert_eq!(endpoints.pods_until(&good), [first.as_str(), &good], "the work moves once");
+
+    let good_pods = example.candidates();
+    let error = example.error(&release(&format!("{second_version} {}", worker("exit 3")), "40s"));
+    example.await_responder("a good pod responds", |pod| good_pods.iter().any(|good| good == pod));
+    error
+}
+
+#[test]
+fn helm_3_atomic_keeps_good_release_and_rolls_back_broken_one() {
+    let error = release_good_and_broken("helm-3", |flags, timeout| {
+        format!("{UPGRADE} {flags} --atomic --timeout={timeout}")
+    });
+    assert!(error.contains("has been rolled back"), "{error}");
+}
+
+#[test]
+fn helm_4_keeps_good_release_and_rolls_back_broken_one() {
+    let error = release_good_and_broken("helm-4", |flags, timeout| {
+        format!("{UPGRADE} {flags} --rollback-on-failure --timeout={timeout}")
+    });
+    assert!(error.contains("has been rolled back"), "{error}");
+}
+
+#[test]
+fn rollout_status_ends_only_for_good_release() {
+    let error = release_good_and_broken("helm-4", |flags, timeout| {
+        format!("{UPGRADE} {flags} && {ROLLOUT_STATUS} --timeout={timeout}")
+    });
+    assert!(error.contains("timed out waiting"), "{error}");
+}
+
 fn assert_only_leaders_get_traffic_while_label_comes_and_goes(helm: &str) {
-    let former = format!("{UPGRADE} --set gates.podLabel.enabled=false");
+    let former = format!("{UPGRADE} --set gates.podLabel.enabled=false,readiness=leader");
     let namespace = TestNamespace::new("relabel");
     let example = Example::install(&namespace, helm, &former);
     let mut leader = example.await_rollout();

@@ -8,7 +8,7 @@ use quorate_testkit::process::outcome;
 use super::documented::Terminal;
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready, name, stdout_of};
 use super::prometheus::{self, CHURN, Prometheus};
-use super::watch::CANDIDATES;
+use super::watch::{CANDIDATES, LEADER};
 
 /// The first block, without the line that loads Quorate's image: the nodes have it already.
 fn installation() -> String {
@@ -26,12 +26,10 @@ impl<'a> Reader<'a> {
         Self { namespace, terminal: Terminal::with_helm(namespace, helm) }
     }
 
-    /// A shell that has the first block's function, and runs a block.
+    /// A shell that runs a block.
     fn shell(&self, block: &str) -> Command {
-        let first = installation();
-        let function = &first[first.find("leader() {").unwrap()..first.find("\n}\n").unwrap()];
         let mut shell = self.terminal.command(r#"timeout --verbose 5m bash -ec "$BLOCK""#);
-        shell.env("BLOCK", format!("{function}\n}}\n{block}"));
+        shell.env("BLOCK", block);
         shell
     }
 
@@ -42,21 +40,23 @@ impl<'a> Reader<'a> {
         printed
     }
 
-    /// Compares the list of pods, and returns the Ready one when its worker responds at the Service.
+    /// Compares the list of pods, and returns the labelled one when its worker responds at the Service.
     fn await_serving_leader(&self, shown: &DocumentedOutput) -> String {
         shown.assert_eventually_matches(|| {
             let printed = self.terminal.run(shown.commands().lines().last().unwrap());
             // Names are random, and the README has the standbys last.
             let mut lines: Vec<&str> = printed.lines().collect();
-            lines.sort_by_key(|line| line.contains(" 0/1 "));
+            lines.sort_by_key(|line| {
+                !line.trim_end().ends_with("ROLE") && !line.trim_end().ends_with(" leader")
+            });
             lines.join("\n")
         });
 
         let request =
             "kubectl exec deploy/leader-quorate -c work -- wget -qO- http://leader-quorate-leader:8080";
         let mut leader = String::new();
-        eventually("the Service leads to the only Ready pod", TEST_TIMEOUT, || {
-            leader = self.namespace.pods(CANDIDATES).iter().filter(|pod| is_ready(pod)).map(name).collect();
+        eventually("the Service leads to the only labelled pod", TEST_TIMEOUT, || {
+            leader = self.namespace.pods(LEADER).iter().map(name).collect();
             outcome(self.terminal.command(request).output().unwrap()).is_ok_and(|page| page.trim() == leader)
         });
         leader
@@ -64,12 +64,18 @@ impl<'a> Reader<'a> {
 
     fn install_and_delete_leader(&self, installation: &str) {
         let printed = self.paste(installation);
-        assert!(printed.contains(" 1/1 "), "the block waits for a leader");
+        assert!(printed.matches(" 1/1 ").count() == 3, "the block waits for all pods");
         let first = self.await_serving_leader(&DocumentedOutput::on("../README.md", "installed"));
 
         let replaced = DocumentedOutput::on("../README.md", "replaced");
         self.paste(replaced.commands());
         assert_ne!(self.await_serving_leader(&replaced), first);
+    }
+
+    fn gate_on_readiness(&self) {
+        let gated = DocumentedOutput::on("../README.md", "gated");
+        self.paste(gated.commands());
+        self.await_serving_leader(&gated);
     }
 
     fn fire_churn_alert(&self, prometheus: &Prometheus) {
@@ -79,9 +85,10 @@ impl<'a> Reader<'a> {
 
         let alert = DocumentedOutput::on("../README.md", "churn");
         self.paste(alert.commands());
-        eventually("the alert fires", TEST_TIMEOUT, || prometheus.firing(CHURN) == ["orders"]);
+        let election = format!("{}-leader", self.namespace.name);
+        eventually("the alert fires", TEST_TIMEOUT, || prometheus.firing(CHURN) == [election.as_str()]);
         alert.assert_matches(
-            &prometheus.alert_description(CHURN, "orders").replace(&self.namespace.name, "default"),
+            &prometheus.alert_description(CHURN, &election).replace(&self.namespace.name, "default"),
         );
 
         let fired = prometheus.query("count_over_time(ALERTS%5B1h%5D)");
@@ -112,6 +119,7 @@ fn assert_worker_fails_over_without_crds(helm: &str) {
     let namespace = TestNamespace::new(helm);
     let reader = Reader::new(&namespace, helm);
     reader.install_and_delete_leader(&installation());
+    reader.gate_on_readiness();
 
     // In the full run, other tests have installed the CRDs.
     let manifest = stdout_of(&mut reader.terminal.command("helm get manifest leader"));
@@ -129,15 +137,14 @@ fn worker_fails_over_without_crds_under_helm_4() {
 }
 
 #[test]
-fn leader_function_gives_up_under_quota_and_documented_limits_help() {
+fn documented_limits_help_under_quota() {
     let namespace = TestNamespace::new("quota");
     let reader = Reader::new(&namespace, "helm-4");
     reader.paste("kubectl create quota limits --hard=limits.cpu=20,limits.memory=8Gi");
     reader.paste("kubectl wait quota/limits --for=jsonpath={.status.used} --timeout=3m");
 
-    let impatient = installation().replace("{1..180}", "{1..3}");
-    let hint = outcome(reader.shell(&impatient).output().unwrap()).unwrap_err();
-    assert!(hint.contains("docs/kubernetes/install.md#if-a-step-fails"), "{hint}");
+    let impatient = installation().replace("rollout status", "rollout status --timeout=3s");
+    outcome(reader.shell(&impatient).output().unwrap()).unwrap_err();
     eventually("the events name the quota", TEST_TIMEOUT, || {
         namespace.kubectl_stdout(&["get", "events"]).contains("failed quota")
     });

@@ -18,6 +18,7 @@ use serde_json::Value;
 use super::kubernetes::{TestNamespace, kubectl, name};
 
 pub const CANDIDATES: &str = "app.kubernetes.io/component=candidate";
+pub const LEADER: &str = "quorate.dev/role=leader";
 const PORT: u16 = 9797;
 /// Between two requests to the same candidate.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);

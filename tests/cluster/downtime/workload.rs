@@ -71,19 +71,21 @@ impl<'a> Workload<'a> {
         self.pods().iter().filter_map(|pod| pod["status"]["podIP"].as_str()?.parse().ok()).collect()
     }
 
-    /// Waits until all replicas run, and the only Ready one has another container than `former`. Returns that pod.
+    /// Waits until all replicas are Ready, and the one that works has another container than `former`. Returns that pod.
     pub fn await_worker(&self, former: Option<&Value>) -> Value {
         let container = |pod: &Value| pod["status"]["containerStatuses"][0]["containerID"].clone();
-        let mut ready = Vec::new();
-        eventually(&format!("{} has one Ready pod", self.deployment), TEST_TIMEOUT, || {
+        let works =
+            |pod: &&Value| self.replicas == 1 || pod["metadata"]["labels"]["quorate.dev/role"] == "leader";
+        let mut workers = Vec::new();
+        eventually(&format!("{} has one pod that works", self.deployment), TEST_TIMEOUT, || {
             let mut pods = self.pods();
             pods.retain(|pod| pod["metadata"]["deletionTimestamp"].is_null());
-            ready = pods.iter().filter(|pod| is_ready(pod)).cloned().collect();
+            workers = pods.iter().filter(works).cloned().collect();
             pods.len() == self.replicas
-                && pods.iter().all(|pod| pod["status"]["phase"] == "Running")
-                && matches!(&ready[..], [pod] if former.map(container) != Some(container(pod)))
+                && pods.iter().all(is_ready)
+                && matches!(&workers[..], [pod] if former.map(container) != Some(container(pod)))
         });
-        ready.remove(0)
+        workers.remove(0)
     }
 
     /// Replaces all pods. New ones spread over both nodes, and the kubelet does not delay their first restart.
