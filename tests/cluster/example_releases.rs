@@ -1,10 +1,13 @@
 //! Releases of the README's example, as the clients of its Service see them.
 
 use nix::sys::signal::Signal;
+use quorate_testkit::process::outcome;
+use serde_json::json;
 
 use super::example::{EndpointWatch, Example, UPGRADE, worker};
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, eventually};
 use super::local_cluster::LocalCluster;
+use super::watch::LEADER;
 use super::work::Container;
 
 const ROLLOUT_STATUS: &str = "kubectl rollout status deployment/leader-quorate";
@@ -127,6 +130,45 @@ fn rollout_status_ends_only_for_good_release() {
     assert!(error.contains("timed out waiting"), "{error}");
 }
 
+#[test]
+fn broken_release_blocks_eviction_of_leader_until_rollback() {
+    let namespace = TestNamespace::new("stuck");
+    let example = Example::install(&namespace, "helm-4", UPGRADE);
+    example.await_rollout();
+    let evict = |pod: &str| {
+        let eviction = json!({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}});
+        let path = format!("/api/v1/namespaces/{}/pods/{pod}/eviction?dryRun=All", namespace.name);
+        let request = format!("echo '{eviction}' | kubectl create --raw '{path}' --filename -");
+        outcome(example.terminal.command(&request).output().unwrap())
+    };
+
+    let good_pods = example.candidates();
+    example.error(&format!("{UPGRADE} {} --wait --timeout=30s", worker("exit 3")));
+    let leader =
+        example.await_responder("a good pod responds", |pod| good_pods.iter().any(|good| good == pod));
+    assert!(evict(&leader).unwrap_err().contains("disruption budget"));
+
+    example.terminal.run("helm rollback leader --wait");
+    let leader = example.await_rollout();
+    eventually("the budget allows an eviction", TEST_TIMEOUT, || evict(&leader).is_ok());
+}
+
+#[test]
+fn second_release_leaves_first_service_alone() {
+    let namespace = TestNamespace::new("two");
+    let example = Example::install(&namespace, "helm-4", UPGRADE);
+    let leader = example.await_rollout();
+
+    example.terminal.run(&format!("{} --wait", UPGRADE.replace("leader", "second")));
+    let request = "kubectl exec client -- wget -qO- -T 5 http://second-quorate-leader:8080";
+    eventually("the second Service responds", TEST_TIMEOUT, || {
+        outcome(example.terminal.command(request).output().unwrap())
+            .is_ok_and(|pod| pod.starts_with("second-"))
+    });
+    assert_eq!(namespace.pods(LEADER).len(), 2);
+    example.await_responder("the first Service keeps its leader", |pod| pod == leader);
+}
+
 fn assert_only_leaders_get_traffic_while_label_comes_and_goes(helm: &str) {
     let former = format!("{UPGRADE} --set gates.podLabel.enabled=false,readiness=leader");
     let namespace = TestNamespace::new("relabel");
@@ -135,7 +177,9 @@ fn assert_only_leaders_get_traffic_while_label_comes_and_goes(helm: &str) {
     let passwords = || namespace.get(&["secret/leader-quorate-voters"])["data"].clone();
     let first_passwords = passwords();
 
-    for (command, has_label) in [(UPGRADE, true), (&former, false)] {
+    // Without the step in between, the Service would select standbys that are still Ready.
+    let only_leader_ready = format!("{UPGRADE} --set readiness=leader");
+    for (command, has_label) in [(UPGRADE, true), (&only_leader_ready, true), (&former, false)] {
         let endpoints = EndpointWatch::start(&namespace);
         example.terminal.run(command);
         let successor = example.await_rollout();

@@ -1,6 +1,5 @@
 //! What the chart decides from the cluster when Helm installs or upgrades the README's example.
 
-use quorate_testkit::last_release;
 use quorate_testkit::manual::page;
 
 use super::example::{EndpointWatch, Example, UPGRADE};
@@ -62,12 +61,11 @@ fn documented_fallback_routes_to_leader_for_namespace_admin() {
 fn assert_example_of_last_release_upgrades_and_rolls_back(helm: &str) {
     let Some(released) = released_chart() else { return };
     let namespace = TestNamespace::new("former");
-    // That release's program needs the libraries of its image.
-    let tag = format!("released-{}", last_release());
+    // That release's program for tests cannot label pods, so its chart and example run this one.
+    let tag = env!("CARGO_PKG_VERSION");
     let install = format!(
         "git show $(scripts/released.sh --commit):deploy/examples/worker-values.yaml \
-         | helm install leader {}/charts/quorate --values - \
-         --set image.tag={tag},work.image.repository=quorate,work.image.tag={tag}",
+         | helm install leader {}/charts/quorate --values - --set image.tag={tag}",
         released.path().display()
     );
     let example = Example::install(&namespace, helm, &install);
