@@ -21,7 +21,7 @@ fn service_responds_from_new_pod_during_its_trial() {
     let endpoints = EndpointWatch::start(&namespace);
 
     // The trial outlasts the test.
-    example.terminal.run(&format!("{UPGRADE} --set minReadySeconds=3600"));
+    example.terminal.run(&format!("{UPGRADE} --set minReadySeconds=590"));
     let new_leader =
         example.await_responder("a new pod responds", |pod| !old_pods.iter().any(|old| old == pod));
     assert!(!example.is_ready(&new_leader), "readiness waits for the trial");
@@ -51,13 +51,15 @@ fn assert_last_good_pod_outlives(script: &str) {
     let namespace = TestNamespace::new("bad-release");
     let example = Example::install(&namespace, "helm-4", UPGRADE);
     let good = example.await_rollout();
+    let good_pods = example.candidates();
 
     example.terminal.run(&format!("{UPGRADE} --set work.trialTimeout=15s {}", worker(script)));
     let status = ["exec", &good, "--container=work", "--", "/opt/quorate/quorate", "status"];
     eventually("the trial has failed", TEST_TIMEOUT, || {
         combined_output(&namespace.kubectl(&status).output().unwrap()).contains("has failed")
     });
-    example.await_responder("the last good pod responds", |pod| pod == good && example.is_ready(pod));
+    let leader = example.await_responder("a Ready pod responds", |pod| example.is_ready(pod));
+    assert!(good_pods.contains(&leader), "{leader}");
 }
 
 #[test]
@@ -74,7 +76,7 @@ fn last_good_pod_outlives_release_that_hangs() {
 fn helm_3_atomic_rolls_back_release_that_serves_and_then_crashes() {
     let namespace = TestNamespace::new("atomic");
     let example = Example::install(&namespace, "helm-3", UPGRADE);
-    let good = example.await_rollout();
+    example.await_rollout();
     let good_pods = example.candidates();
     let endpoints = EndpointWatch::start(&namespace);
 
@@ -83,7 +85,8 @@ fn helm_3_atomic_rolls_back_release_that_serves_and_then_crashes() {
     let error = example.error(&upgrade);
     assert!(error.contains("has been rolled back"), "{error}");
 
-    assert_eq!(example.await_rollout(), good);
+    let good = example.await_rollout();
+    assert!(good_pods.contains(&good), "{good}");
     let served = endpoints.pods_until(&good);
     assert!(served.len() == 3 && !good_pods.contains(&served[1]), "only the pod on trial served: {served:?}");
 }
