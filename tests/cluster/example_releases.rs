@@ -163,7 +163,7 @@ fn second_release_leaves_first_service_alone() {
     let leader = example.await_rollout();
 
     example.terminal.run(&format!("{} --wait", UPGRADE.replace("leader", "second")));
-    let request = "kubectl exec client -- wget -qO- -T 5 http://second-quorate-leader:8080";
+    let request = "timeout 10 kubectl exec client -- wget -qO- http://second-quorate-leader:8080";
     eventually("the second Service responds", TEST_TIMEOUT, || {
         outcome(example.terminal.command(request).output().unwrap())
             .is_ok_and(|pod| pod.starts_with("second-"))
