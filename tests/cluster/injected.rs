@@ -35,6 +35,14 @@ fn make_singleton(terminal: &Terminal, namespace: &TestNamespace) {
     terminal.compare(&DocumentedOutput::on("kubernetes/rollouts.md", "proven"), namespace);
 }
 
+fn assert_last_step_prevents_undo(terminal: &Terminal, namespace: &TestNamespace) {
+    let spec = || namespace.get(&["deployment/billing"])["spec"].clone();
+    let before = spec();
+    terminal.run(&format!("set -e; {}", terminal.block_with("revisionHistoryLimit")));
+    terminal.run("! kubectl rollout undo deployment/billing");
+    assert_eq!(spec(), before);
+}
+
 fn assert_logs_show_work_of_leader(terminal: &Terminal, work_log: &WorkLog<'_>) {
     let (_, leader) = work_log.await_term_after(0);
     let logs = terminal.run_block("kubectl logs");
@@ -62,6 +70,7 @@ fn install_guide_creates_and_removes_singleton() {
     work_log.assert_old_pods_have_stopped_first();
     assert_logs_show_work_of_leader(&terminal, &work_log);
     assert_eq!(strategy(), original_strategy);
+    assert_last_step_prevents_undo(&terminal, &namespace);
     work_log.clear();
 
     // The local port comes from the kernel.

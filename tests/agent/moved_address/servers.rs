@@ -121,11 +121,13 @@ fn candidates_of_last_release_stay_standbys_on_both_servers() {
 }
 
 #[test]
-#[ignore = "waits for several checks"]
+#[ignore = "slow"]
 fn check_logs_in_with_the_last_readable_password() {
     let mut fixture = Fixture::new(Target::Empty);
     fixture.start("leader");
-    eventually("it has logged in", || fixture.old.command(&["CLIENT", "LIST"]).unwrap().contains("user=quorate"));
+    eventually("it has logged in", || {
+        fixture.old.command(&["CLIENT", "LIST"]).unwrap().contains("user=quorate")
+    });
     std::fs::remove_file(fixture.password_file()).unwrap();
     fixture.await_leader();
     fixture.move_address();
