@@ -1,10 +1,11 @@
 //! Name resolution and TCP connections.
 
-use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::{io, thread};
 
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::TcpStream;
+use tokio::sync::oneshot;
 
 /// An ordered stream of bytes in both directions.
 pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
@@ -20,7 +21,12 @@ pub async fn resolve(host: String, port: u16) -> io::Result<Vec<SocketAddr>> {
     if let Some(process) = crate::simulated::current() {
         return process.resolve(&host, port).await;
     }
-    Ok(lookup_host((host, port)).await?.collect())
+    // A tokio runtime would wait for a blocking task when the program ends, and a look-up may hang for long.
+    let (sender, found) = oneshot::channel();
+    thread::Builder::new()
+        .name("quorate-resolve".to_owned())
+        .spawn(move || sender.send((host, port).to_socket_addrs().map(Iterator::collect)))?;
+    found.await.map_err(io::Error::other)?
 }
 
 /// Opens a TCP connection with `TCP_NODELAY`, so that small requests are sent at once.

@@ -39,7 +39,7 @@ type ResolveResult = Result<Vec<SocketAddr>, VoterError>;
 
 /// Resolves one host name, with one look-up at a time.
 ///
-/// A look-up cannot be cancelled and occupies a thread of the runtime. So when an attempt runs out of time,
+/// A look-up cannot be cancelled and occupies a thread. So when an attempt runs out of time,
 /// the next attempt waits for the same look-up.
 #[derive(Default)]
 struct Resolver {
