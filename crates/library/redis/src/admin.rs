@@ -183,7 +183,10 @@ impl Admin<'_> {
         let key = self.scope.reservations_key();
         let latest =
             self.collect_scan_pages(async |connection, cursor| connection.fields(&key, cursor).await);
-        let latest = latest.await.unwrap_or_default();
+        let latest = match latest.await {
+            Err(error) if error.kind == VoterErrorKind::NoPerm => Vec::new(),
+            other => other?,
+        };
         let listed = latest.iter().skip(1).step_by(2).map(String::as_str);
         let names: BTreeSet<&str> =
             listed.chain(known.iter().copied()).chain([self.scope.election()]).collect();

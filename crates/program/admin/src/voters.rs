@@ -206,13 +206,16 @@ impl VoterClients {
     }
 
     /// Names that one of these `voters` shows as held on the former server of its address: at least one if there is
-    /// any, and all that are `known` or configured. A voter that fails shows none.
-    pub(crate) async fn reserved_names(&self, voters: VoterSet, known: &[&str]) -> Vec<String> {
-        let asked = voters.iter().filter_map(|voter| self.all.get(voter));
-        let found =
-            join_all(asked.map(|one| one.voter.admin(&one.scope, self.timeout).reserved_names(known))).await;
+    /// any, and all that are `known` or configured. Returns `None` if voters fail that a quorum needs.
+    pub(crate) async fn reserved_names(&self, voters: VoterSet, known: &[&str]) -> Option<Vec<String>> {
+        let asked: Vec<_> = voters.iter().filter_map(|voter| self.all.get(voter)).collect();
+        let reading = asked.iter().map(|one| one.voter.admin(&one.scope, self.timeout).reserved_names(known));
+        let found = join_all(reading).await;
+        let read =
+            asked.iter().zip(&found).filter(|(_, found)| found.is_ok()).map(|(one, _)| one.voter.name());
+        let is_complete = found.iter().all(Result::is_ok) || self.all.first()?.scope.lists().is_quorum(read);
         let names: BTreeSet<String> = found.into_iter().flatten().flatten().collect();
-        names.into_iter().collect()
+        is_complete.then(|| names.into_iter().collect())
     }
 
     /// Polls one voter about a batch of elections. If no poll gets a response, `cached_failure` caches that

@@ -172,8 +172,8 @@ impl ChangeClient {
         self.obstacles().filter(|(_, obstacle)| *obstacle == reason).map(|(voter, _)| voter).collect()
     }
 
-    /// The reserved names that a scan of the surveyed voters finds.
-    pub(super) async fn reserved_names(&self) -> Vec<String> {
+    /// Some reserved names of the surveyed voters, if there are any; `None` if the voters cannot tell.
+    pub(super) async fn reserved_names(&self) -> Option<Vec<String>> {
         self.clients.reserved_names(self.surveys().map(|(voter, _)| voter).collect(), &[]).await
     }
 

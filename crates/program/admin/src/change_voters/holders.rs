@@ -43,8 +43,8 @@ pub(super) struct HolderTracker {
     /// How many consecutive polls have found no obstacle at the voters.
     consecutive_ready_polls: usize,
     count: usize,
-    /// The names that the last poll found reserved; `None` before the first poll.
-    reserved: Option<Vec<String>>,
+    /// The names that the last poll found reserved.
+    reserved: Vec<String>,
 }
 
 struct Holder {
@@ -63,7 +63,7 @@ impl HolderTracker {
             holders_without_new_majority: HashMap::new(),
             consecutive_ready_polls: 0,
             count: 0,
-            reserved: None,
+            reserved: Vec::new(),
         }
     }
 
@@ -71,7 +71,7 @@ impl HolderTracker {
     /// that block the change.
     pub(super) async fn waits(&mut self, client: &ChangeClient) -> Vec<Wait> {
         let (holders, unread) = self.read(client).await;
-        let reserved = self.reserved.as_deref().filter(|names| !names.is_empty()).map(text::reservation_wait);
+        let reserved = (!self.reserved.is_empty()).then(|| text::reservation_wait(&self.reserved));
         let now = clock::now().at;
         let list = client.list();
 
@@ -125,10 +125,9 @@ impl HolderTracker {
     /// Returns the holders of unexpired leases, and the voters that did not respond for every election and
     /// lock. Remembers the reserved names.
     async fn read(&mut self, client: &ChangeClient) -> (HashMap<Ballot, Holder>, VoterSet) {
-        // A reserved name may have no record. Only the first poll scans for such names.
-        let unrecorded = match self.reserved.take() {
-            Some(names) => names,
-            None => client.reserved_names().await,
+        // A reserved name may have no record.
+        let Some(unrecorded) = client.reserved_names().await else {
+            return (HashMap::new(), client.list().all());
         };
         let records = client.surveys().flat_map(|(_, survey)| survey.records());
         let held = records.filter(|(_, record)| !record.is_released).map(|(name, _)| name);
@@ -145,7 +144,7 @@ impl HolderTracker {
             replies.iter().any(|(_, replies)| replies.get(index).is_some_and(Reply::is_reserved))
         };
         let reserved = names.iter().enumerate().filter(|(index, _)| is_reserved(*index));
-        self.reserved = Some(reserved.map(|(_, &name)| name.to_owned()).collect());
+        self.reserved = reserved.map(|(_, &name)| name.to_owned()).collect();
         let mut holders = HashMap::new();
         let unread = unread.map(|(voter, _)| *voter).collect();
         for (voter, replies) in replies {

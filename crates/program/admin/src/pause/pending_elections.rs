@@ -132,10 +132,10 @@ impl PendingElections {
             if self.covers_all_elections && self.remaining_listings == 0 {
                 let reserved = client.voters.reserved_names(client.poll().await.answering, &[]).await;
                 // The voters show only some reserved names, so list again until they show none.
-                if !reserved.is_empty() {
+                if reserved.as_ref().is_none_or(|names| !names.is_empty()) {
                     self.remaining_listings = 1;
                 }
-                names.extend(reserved);
+                names.extend(reserved.unwrap_or_default());
             }
             self.elections = names.into_iter().map(|name| (name, ElectionState::Free)).collect();
         }

@@ -71,6 +71,7 @@ impl ResetClient {
         let held = records.filter(|(_, record)| !record.is_released).map(|(name, _)| name);
         let read = (0..surveyed.len()).filter(|&voter| surveyed[voter].result.is_ok()).collect();
         let names = self.voters.reserved_names(read, &Vec::from_iter(held)).await;
+        let names = names.ok_or(ResetRefusal::ReservationsUnread)?;
         if names.is_empty() { Ok(()) } else { Err(ResetRefusal::Reserved(names)) }
     }
 

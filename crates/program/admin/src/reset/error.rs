@@ -42,6 +42,9 @@ pub enum ResetRefusal {
         join_names(voters)
     )]
     ChangeFinished { voters: Vec<String> },
+    /// Too few voters have said whether a name is reserved.
+    #[error("too few voters have said whether a name is held on a former server; reset again")]
+    ReservationsUnread,
     /// Two voters are one server.
     #[error("{voter} and {other} are the same server; give each voter a server of its own")]
     SameServer { voter: String, other: String },

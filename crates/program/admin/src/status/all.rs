@@ -24,7 +24,7 @@ impl Listing {
         let client = AdminClient::new(config).await;
         let first = client.poll().await;
         let mut inventory = Inventory::read(&client, &first, SCAN_TIMEOUT).await;
-        inventory.add_names(client.voters.reserved_names(first.answering, &[]).await);
+        inventory.add_names(client.voters.reserved_names(first.answering, &[]).await.unwrap_or_default());
         let elections: Vec<ElectionSummary> = client.voters.reports(&inventory.elections()).await;
         let locks = client.voters.reports(&inventory.locks()).await;
         // Describe the voters by polling an election that has a leader, if there is one. A new voter can vote
