@@ -133,3 +133,21 @@ fn check_logs_in_with_the_last_readable_password() {
     fixture.move_address();
     fixture.await_reservation();
 }
+
+/// Thousands of holders want more turns than there are, and each must reserve its name within a TTL.
+#[test]
+#[ignore = "slow"]
+fn holder_needs_no_turn_once_another_has_found_the_move() {
+    let mut fixture = Fixture::new(Target::Empty);
+    fixture.elect();
+    fixture.move_address();
+    fixture.await_reservation();
+    let found = fixture.old.command(&["GET", "quorate:checked"]).unwrap();
+
+    let mut other = Fixture::new(Target::Empty);
+    other.elect();
+    other.old.command(&["SET", "quorate:checked", &found]).unwrap();
+    other.move_address();
+    other.watch(TIME_TO_WIN);
+    assert!(is_reserved(&other.new, "orders"));
+}

@@ -23,7 +23,7 @@ use super::voter_connection::VoterConnection;
 use super::{ConnectedVoter, Scope, lock};
 
 /// How many round trips a check and a reservation take at most: 2 for TCP and TLS, 4 to log in, 5 to poll and
-/// load the script, 2 to prepare the connection, 1 to reserve, and 2 as a margin.
+/// load the script, 3 to prepare the connection, and 2 to reserve.
 const MAX_ROUND_TRIPS: u32 = 16;
 
 /// What is known about the address since a connection was opened. Each key prefix has its own data on a

@@ -33,17 +33,21 @@ pub(super) async fn run(voter: Arc<ConnectedVoter>, old: Arc<VoterConnection>, c
         Err(_) => Err(VoterErrorKind::Timeout),
     };
 
-    let is_news = old.address.update(&claim.scope, |state| {
-        let was_known = state.other().is_some();
+    let change = old.address.update(&claim.scope, |state| {
+        let had_moved = state.other().is_some();
         state.record_check(clock::now().at, outcome);
-        !was_known && state.other().is_some()
+        (had_moved, state.other().is_some())
     });
-    if is_news && voter.is_current(&old) {
-        tracing::warn!(
-            voter = voter.connector.settings.name,
+    let name = &voter.connector.settings.name;
+    match change {
+        _ if !voter.is_current(&old) => {}
+        (false, true) => tracing::warn!(
+            voter = name,
             "the voter's address has moved to another server; this process stays on the former server, and \
-             reserves its names on the new one; stop the former server to complete the move"
-        );
+             reserves its names on the new one; if the move is intended, stop the former server"
+        ),
+        (true, false) => tracing::info!(voter = name, "the voter's address leads to the server in use again"),
+        _ => {}
     }
     // Grants that wait for this check may go on only now.
     drop(due);
@@ -51,9 +55,8 @@ pub(super) async fn run(voter: Arc<ConnectedVoter>, old: Arc<VoterConnection>, c
 
 /// Whether this process may check now.
 async fn wait_for_turn(connection: &VoterConnection, claim: &Claim) -> bool {
-    let key = format!("{}checked", claim.scope.prefix());
     for tries in 1..=TURN_TRIES {
-        if connection.take_turn(&key, TURN).await {
+        if connection.take_turn(&claim.scope, TURN).await {
             return true;
         }
         if tries < TURN_TRIES {
@@ -104,6 +107,7 @@ async fn find_server(
         return Ok(Finding::NoMove);
     }
 
+    old.suspend_turns(&claim.scope, claim.ttl).await;
     // The first lock on that server must wait, so that all holders can reserve in time.
     new.load_marker().await?;
     let connection = connector.make_ready(new, password, PrimaryInfo::default()).await?;

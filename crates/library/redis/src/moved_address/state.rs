@@ -151,10 +151,13 @@ impl AddressState {
         let is_overdue = unchecked >= ttl / 2 && !is_covered;
         let (running, end) = watch::channel(());
         self.checked = now;
-        self.running = Some(RunningCheck { end, is_awaited: is_overdue && self.failure.is_none() });
+        let follows_timeout = self.failure == Some(VoterErrorKind::Timeout);
+        // While new connections hang, waiting only delays grants. An old timeout says nothing about today.
+        let is_futile = follows_timeout && unchecked < SLOW_INTERVAL;
+        self.running = Some(RunningCheck { end, is_awaited: is_overdue && !is_futile });
         Some(DueCheck {
             needs_turn: !is_overdue && now.leader_elapsed(self.confirmed) < MAX_TIME_WITHOUT_TURN,
-            follows_timeout: self.failure == Some(VoterErrorKind::Timeout),
+            follows_timeout,
             instance: self.instance,
             _running: running,
         })

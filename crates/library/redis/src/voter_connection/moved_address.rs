@@ -6,15 +6,28 @@ use futures_util::future::join;
 use quorate_proto::{ListVersion, MAX_TTL, whole_ms};
 use redis::{Value, cmd};
 
-use super::{OPERATIONS, VoterConnection};
+use super::{OPERATIONS, VoterConnection, text};
 use crate::{Scope, VoterError};
 
+/// The value of the turn's key after a check has found a move.
+const MOVED: &str = "moved";
+
 impl VoterConnection {
-    /// Whether no other client has set `key` within `turn`. An error counts as yes, so that a full server is
-    /// checked, too.
-    pub(crate) async fn take_turn(&self, key: &str, turn: Duration) -> bool {
-        let reply = self.send(cmd("SET").arg(&[key, "1", "NX", "PX"]).arg(whole_ms(turn))).await;
-        !matches!(reply, Ok(Value::Nil))
+    /// Whether no other client has taken a turn within `turn`, or one has found a move. An error counts as yes, so
+    /// that a full server is checked, too.
+    pub(crate) async fn take_turn(&self, scope: &Scope, turn: Duration) -> bool {
+        let key = turn_key(scope);
+        let (taken, value) = join(
+            self.send(cmd("SET").arg(&[&key, "1", "NX", "PX"]).arg(whole_ms(turn))),
+            self.send(cmd("GET").arg(&key)),
+        )
+        .await;
+        !matches!(taken, Ok(Value::Nil)) || value.ok().and_then(text).is_some_and(|value| value == MOVED)
+    }
+
+    /// Lets all holders on this server check without a turn for `ttl`, because each must reserve its own names.
+    pub(crate) async fn suspend_turns(&self, scope: &Scope, ttl: Duration) {
+        let _ = self.send(cmd("SET").arg(&[&turn_key(scope), MOVED, "PX"]).arg(whole_ms(ttl))).await;
     }
 
     /// Notes a reservation under [`Scope::reservations_key`]. Errors are ignored, because no holder relies on the note.
@@ -43,4 +56,8 @@ impl VoterConnection {
         let reply = self.evaluate_in_layout(&OPERATIONS, command).await?;
         Ok(self.responses(reply, 1)?.pop().unwrap_or_default())
     }
+}
+
+fn turn_key(scope: &Scope) -> String {
+    format!("{}checked", scope.prefix())
 }
