@@ -109,8 +109,11 @@ impl KubernetesThread {
             thread_exit,
         };
 
-        let voters =
-            VoterFingerprint::new(&config.key_prefix, config.voters.iter().map(|voter| &voter.endpoint));
+        let voters = VoterFingerprint::new(
+            &config.key_prefix,
+            &pod.namespace,
+            config.voters.iter().map(|voter| &voter.endpoint),
+        );
         let revision = directory.revision();
         thread::start("quorate-kube", DeadlineTimer::new, move |runtime, alarm| {
             let server = ApiClient::new(metrics_sink);

@@ -21,8 +21,13 @@ pub(super) struct VoterFingerprint {
 
 impl VoterFingerprint {
     /// `voters` must include the former voters, which are all that a pod from before a change knows.
-    pub(super) fn new<'a>(key_prefix: &str, voters: impl IntoIterator<Item = &'a Endpoint>) -> Self {
-        Self { key_prefix: key_prefix.to_owned(), voters: voters.into_iter().flat_map(digests).collect() }
+    pub(super) fn new<'a>(
+        key_prefix: &str,
+        namespace: &str,
+        voters: impl IntoIterator<Item = &'a Endpoint>,
+    ) -> Self {
+        let voters = voters.into_iter().flat_map(|voter| digests(voter, namespace)).collect();
+        Self { key_prefix: key_prefix.to_owned(), voters }
     }
 
     pub(super) fn annotation(&self) -> String {
@@ -40,10 +45,14 @@ impl VoterFingerprint {
 }
 
 /// One digest for each host of the voter's URL, so that a voter is still recognised after one of its
-/// Sentinels or cluster nodes was replaced.
-fn digests(Endpoint { address, database }: &Endpoint) -> Vec<Digest> {
-    let digest =
-        |host: &Address, primary: &str| Digest::of(&format!("{}/{primary}/{database}", host.server()));
+/// Sentinels or cluster nodes was replaced. A Service of the pod's `namespace` counts by its short name, because the
+/// chart's spelling depends on `dnsPolicy`.
+fn digests(Endpoint { address, database }: &Endpoint, namespace: &str) -> Vec<Digest> {
+    let digest = |host: &Address, primary: &str| {
+        let server =
+            host.server().replace(".svc.cluster.local:", ".svc:").replace(&format!(".{namespace}.svc:"), ":");
+        Digest::of(&format!("{server}/{primary}/{database}"))
+    };
     match address {
         Address::Group(group) => {
             let primary = group.primary_name.as_deref().unwrap_or_default();
@@ -59,7 +68,7 @@ mod tests {
     use super::*;
 
     fn fingerprint(url: &str) -> VoterFingerprint {
-        VoterFingerprint::new("quorate", [&Endpoint::parse(url).unwrap().0])
+        VoterFingerprint::new("quorate", "shop", [&Endpoint::parse(url).unwrap().0])
     }
 
     #[test]
@@ -80,6 +89,9 @@ mod tests {
         for (ours, theirs, is_foreign) in [
             ("redis://a", "redis://a:6380", true),
             ("redis://a", "redis://a/1", true),
+            ("redis://a.voters", "redis://a.voters.shop.svc", false),
+            ("redis://a.voters", "redis://a.voters.shop.svc.cluster.local", false),
+            ("redis://a.voters", "redis://a.voters.other.svc", true),
             ("redis+sentinel://a,b,c/main", "redis+sentinel://a,b,c/other", true),
             ("redis+sentinel://a,b,c/main", "redis+sentinel://a,b,d/main", false),
             ("redis+cluster://a,b,c", "redis://b", false),
