@@ -174,6 +174,7 @@ metadata:
     app.kubernetes.io/instance: "quorate"
     app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: quorate
+    quorate.dev/voters-changed: ""
 data:
   quorate.yaml: |
     election: "default-quorate"

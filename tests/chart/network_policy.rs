@@ -14,6 +14,10 @@ fn policy_among(all: &[Value]) -> Value {
 
 /// The policy of a worker with the port `web`, where the cluster has the policy `installed`. Null is none.
 fn policy_after(helm: &str, installed: &Value, settings: &Value) -> Value {
+    policy_of_work_after(helm, work(), installed, settings)
+}
+
+fn policy_of_work_after(helm: &str, mut work: Value, installed: &Value, settings: &Value) -> Value {
     let found = if installed.is_null() { json!({}) } else { json!({"spec": installed}) };
     let cluster = format!(
         r#"{{{{ define "quorate.seesCluster" }}}}true{{{{ end }}}}
@@ -21,7 +25,6 @@ fn policy_after(helm: &str, installed: &Value, settings: &Value) -> Value {
     );
     let folder = tempfile::tempdir().unwrap();
     write_parent_chart(folder.path(), &cluster);
-    let mut work = work();
     work["image"] = json!({"repository": "orders", "tag": "v1"});
     work["command"] = json!(["orders"]);
     let values = json!({"mode": "exec", "work": work, "networkPolicy": settings});
@@ -89,5 +92,13 @@ fn installed_release_and_rendered_manifests_keep_open_ports_until_dropped() {
 #[test]
 fn installed_release_without_work_ports_keeps_its_rule() {
     let installed = json!({"ingress": [from_anywhere(&["http"])]});
-    assert_eq!(policy_after("helm-4", &installed, &json!({}))["ingress"][0]["ports"][0]["port"], "http");
+    let policy = policy_of_work_after("helm-4", json!({}), &installed, &json!({}));
+    assert_eq!(policy["ingress"], installed["ingress"]);
+}
+
+/// The guide installs the voters first, and adds the worker by an upgrade.
+#[test]
+fn worker_that_is_added_to_installed_release_gets_no_open_ports() {
+    let installed = json!({"ingress": [from_anywhere(&["http"])]});
+    assert_eq!(policy_after("helm-4", &installed, &json!({})), Value::Null);
 }

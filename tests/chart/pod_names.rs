@@ -24,6 +24,10 @@ fn clash_is_refused_with_its_name_and_remedy() {
         (json!({"work": work_ports(["web", "http"])}), "work.ports has a port named http"),
         (json!({"work": work_ports(["web", "web"])}), "work.ports has a port named web"),
         (json!({"extraContainers": [container("a", "http")]}), "a of extraContainers has a port named http"),
+        (
+            json!({"work": work_ports(["web", "api"]), "extraContainers": [container("a", "web")]}),
+            "a of extraContainers has a port named web",
+        ),
         (json!({"extraVolumes": [volume("auth")]}), "extraVolumes has a volume named auth"),
         (json!({"extraVolumes": [volume("tls")], "tls": tls}), "extraVolumes has a volume named tls"),
         (json!({"volumes": [volume("program")]}), " volumes has a volume named program"),

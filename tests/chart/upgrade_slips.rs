@@ -95,7 +95,11 @@ fn worker_may_be_upgraded_or_stopped_and_then_removed() {
     let kept =
         "quorate.mode=exec,quorate.work.image.repository=a,quorate.work.image.tag=b,quorate.work.command={c}";
     assert_eq!(worker_error("helm-4", &running, kept), None);
-    assert_eq!(worker_error("helm-4", &running, "quorate.replicas=0"), None);
+    assert_eq!(worker_error("helm-4", &running, &format!("{kept},quorate.replicas=0")), None);
+    assert!(
+        worker_error("helm-4", &running, "quorate.replicas=0").is_some(),
+        "the worker's values would be lost"
+    );
 
     let mut foreign = running.clone();
     foreign["metadata"]["annotations"]["meta.helm.sh/release-name"] = "other".into();

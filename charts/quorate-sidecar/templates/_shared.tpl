@@ -495,9 +495,8 @@ quorate.dev/ttl-ms: {{ include "quorate-sidecar.ttlMilliseconds" . | quote }}
 {{- with include "quorate-sidecar.trustServers" . }}
 quorate.dev/trust-servers: {{ . }}
 {{- end }}
-{{- with .Values.votersChanged }}
-quorate.dev/voters-changed: {{ . }}
-{{- end }}
+{{- /* Also when empty: after a failed upgrade, Helm 3 would not remove the annotation. */}}
+quorate.dev/voters-changed: {{ default "" .Values.votersChanged | quote }}
 {{- if include "quorate-sidecar.hasRollbackGuard" . }}
 quorate.dev/voter-history: {{ include "quorate-sidecar.voterHistory" . | quote }}
 {{- end }}

@@ -5,9 +5,10 @@ namespace that denies ingress by default would cut off the work. */}}
 {{- define "quorate.keepsOpenPorts" -}}
   {{- if and .Values.networkPolicy.enabled (ne (toString .Values.networkPolicy.keepOpenPorts) "false") -}}
     {{- if include "quorate.seesCluster" . -}}
-      {{- /* A policy that the chart made only for `extraIngress` begins with Quorate's port alone, and has further rules. */ -}}
+      {{- /* A policy that the chart made only for `extraIngress` begins with Quorate's port alone, and has further rules. A policy
+      with only that port has never admitted anybody to the work's ports. */ -}}
       {{- with include "quorate.installedPolicy" . | fromJson | dig "spec" "ingress" list -}}
-        {{- if or (eq (len .) 1) (gt (first . | dig "ports" list | len) 1) }}true{{ end -}}
+        {{- if or (and (eq (len .) 1) (not $.Values.work.ports)) (gt (first . | dig "ports" list | len) 1) }}true{{ end -}}
       {{- end -}}
     {{- else -}}
       true

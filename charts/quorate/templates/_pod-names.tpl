@@ -12,7 +12,7 @@ are, because Services find ports by name during a rollout. */}}
   {{- /* Kubernetes accepts a port's name in two containers. But then Services, monitors and policies may take the wrong port. */ -}}
   {{- range $key, $others := pick $values "initContainers" "extraContainers" -}}
     {{- range $others -}}
-      {{- $ports := prepend (default list .ports) (first $pod.containers | dig "ports" list | first) -}}
+      {{- $ports := concat (default list .ports) (first $pod.containers | dig "ports" list) -}}
       {{- include "quorate.validateUniqueNames" (list "port" $ports (dict (printf "the container %s of %s" .name $key) .ports) $portUses) -}}
     {{- end -}}
   {{- end -}}

@@ -7,7 +7,7 @@ the installed Deployment. */}}
   {{- $root := index . 0 -}}
   {{- $installed := index . 1 -}}
   {{- $isOwn := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $installed) $root.Release.Name -}}
-  {{- if and $isOwn (dig "spec" "replicas" 0 $installed) (ne $root.Values.mode "exec") (ne (include "quorate.replicas" $root) "0") -}}
+  {{- if and $isOwn (dig "spec" "replicas" 0 $installed) (ne $root.Values.mode "exec") -}}
     {{- range $installed.spec.template.spec.containers -}}
       {{- if and (eq .name "work") (has "/opt/quorate/quorate" (default list .command)) -}}
         {{- fail "quorate: this upgrade would replace the worker with idle candidates, because its values lack mode=exec: add --reuse-values, or give your values again. To remove the worker, first upgrade with --reuse-values and replicas=0" -}}
