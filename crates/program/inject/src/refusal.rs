@@ -78,7 +78,8 @@ pub enum Refusal {
     #[error(
         "{} would send requests to standbys, in which the work does not run. Give one of these flags:\n  \
          --traffic all keeps the output of earlier versions: requests that reach a standby fail.\n  \
-         --traffic leader sends requests only to the leader. A leader that runs already needs its label first: \
+         --traffic leader sends requests only to the leader, and adds a Role that a namespace's admin cannot create. \
+         A leader that runs already needs its label first: \
          `{label_command}`.{}\n  \
          --readiness leader makes only the leader Ready, so `kubectl rollout status` and `helm --wait` may time out.\n\
          More: docs/kubernetes/readiness-and-traffic.md",
