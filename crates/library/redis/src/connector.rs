@@ -199,7 +199,7 @@ impl Connector {
         primary_info: &PrimaryInfo,
         command_timeout: Duration,
         on_push: &PushHandler,
-    ) -> Result<(VoterConnection, Option<Secret>), VoterError> {
+    ) -> Result<(Box<VoterConnection>, Option<Secret>), VoterError> {
         let (mut connection, password) = self
             .authenticator
             .log_in(&self.settings, &self.dialer, address, command_timeout, on_push)
@@ -231,20 +231,20 @@ impl Connector {
             connection.select(&self.settings.endpoint).await?;
             self.dialer.record_connect_progress();
         }
-        Ok((connection, password))
+        Ok((Box::new(connection), password))
     }
 
     /// Prepares a connection from [`Self::log_in`] for requests, and keeps it logged in.
     pub(super) async fn make_ready(
         &self,
-        mut connection: VoterConnection,
+        mut connection: Box<VoterConnection>,
         password: Option<Secret>,
         primary_info: PrimaryInfo,
     ) -> Result<Arc<VoterConnection>, VoterError> {
         if self.kind.votes() {
             connection.prepare_for_voting(primary_info).await?;
         }
-        let connection = Arc::new(connection);
+        let connection: Arc<VoterConnection> = connection.into();
         self.authenticator.keep_logged_in(&self.settings, &connection, password, connection.command_timeout);
         Ok(connection)
     }

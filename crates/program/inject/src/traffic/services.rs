@@ -188,7 +188,10 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
             )
         } else {
             let pods = backend.workload.spec().selector().kubectl_flag().unwrap_or_else(|| "NAME…".into());
-            format!("first run `kubectl label pods {pods}{namespace} {key}={LEADER_LABEL_VALUE}`")
+            // A pipeline's input does not show whether the running pods are injected.
+            let exception =
+                if backend.is_live { "" } else { ". If they are injected already, label only the leader" };
+            format!("first run `kubectl label pods {pods}{namespace} {key}={LEADER_LABEL_VALUE}`{exception}")
         };
         let text = format!(
             "if pods run already, they lack the label, so the Service has no endpoints until a new pod leads. To keep their \
