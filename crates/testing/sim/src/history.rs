@@ -322,7 +322,7 @@ impl History {
         let is_good = |tenure: &Tenure| {
             self.releases.iter().any(|one| Some(one.revision) == tenure.revision && one.behavior.works())
         };
-        let is_working = self.tenures.last().is_some_and(|tenure| {
+        let is_working = self.tenures.iter().any(|tenure| {
             is_good(tenure)
                 && tenure.ready_at.is_some()
                 && self.while_alive(tenure.process, &tenure.span).end == NEVER

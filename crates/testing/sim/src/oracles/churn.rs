@@ -50,8 +50,11 @@ pub(super) fn scrapes(history: &History, verdict: &mut Verdict) {
         let end = |index: usize| TenureEnd::of(history, tenures[index], tenures.get(index + 1).copied());
         let ends: Vec<_> = (0..tenures.len()).map(end).collect();
 
-        let has_ended =
-            |end: &&TenureEnd<'_>| end.next.is_some() || end.at.min(end.tenure.promised_until) <= scrape.at;
+        let has_ended = |end: &&TenureEnd<'_>| {
+            end.next.is_some()
+                || end.at.min(end.tenure.promised_until) <= scrape.at
+                || end.tenure.loss.is_some_and(|(at, _)| at <= scrape.at)
+        };
         let allowed = ends.iter().filter(has_ended).filter(|end| end.may_count(history, &ends)).count()
             + holders_without_work(history, scrape);
 

@@ -186,7 +186,7 @@ fn idle_client_does_not_get_lock_that_is_held_on_new_server() {
 
 /// The holder of the other name reserves only that name.
 #[test]
-fn standby_of_another_name_does_not_get_lock_that_is_held_on_new_server() {
+fn standby_of_another_name_does_not_win_name_that_is_held_on_new_server() {
     assert_no_overlap(&run_checked(async |world| {
         let_voters_join(world).await;
         world.start(2, async |process| {
@@ -196,9 +196,10 @@ fn standby_of_another_name_does_not_get_lock_that_is_held_on_new_server() {
         sleep(SECOND).await;
         let waiting = world.start(0, async |process| {
             let voters = connect(&process);
-            let _standby = Election::builder("other").start(&voters).unwrap();
-            sleep(3 * TTL).await;
-            hold_lock(&process, &voters, SECOND).await;
+            let mut standby = Election::builder("other").start(&voters).unwrap();
+            assert!(timeout(3 * TTL, standby.campaign()).await.is_err());
+            let mut election = Election::builder(NAME).start(&voters).unwrap();
+            work(&process, &election.campaign().await.unwrap(), SECOND).await;
         });
         sleep(SECOND).await;
         move_address(world, None, NEVER);

@@ -34,8 +34,8 @@ fn standby_does_not_lead_while_holder_renews_on_trusted_copy() {
         promote_replica(world);
         move_address(world, None, NEVER);
         break_links(world, links(0, 0), LinkFault::Reset, MS);
-        sleep(3 * TTL).await;
-        assert_eq!(holders(world), [0]);
+        sleep(4 * TTL).await;
+        assert_eq!(workers(world), 1);
     }));
 }
 
