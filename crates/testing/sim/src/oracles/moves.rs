@@ -120,7 +120,7 @@ pub(super) fn holders_stay(history: &History, verdict: &mut Verdict) {
 }
 
 /// A process that has seen later versions in the other copy of a trusted memory takes this copy for a backup.
-fn may_look_restored(history: &History, tenure: &Tenure, at: Duration) -> bool {
+pub(super) fn may_look_restored(history: &History, tenure: &Tenure, at: Duration) -> bool {
     let is_later = |grant: &Grant| {
         Some(grant.side.other()) == history.side_of(tenure, 0) && history.has_moved_by(grant.renewed_by(at))
     };
@@ -138,7 +138,8 @@ fn may_follow(history: &History, tenure: &Tenure, at: Duration) -> bool {
     let is_taken = history.grants.iter().any(|grant| {
         grant.side == own.other()
             && overlap(&(grant.span.start..grant.renewed_by(at) + history.ttl), &lately)
-            && history.waits.iter().any(|wait| wait.process == tenure.process && wait.name == grant.name)
+            && (grant.name == tenure.name
+                || history.waits.iter().any(|wait| wait.process == tenure.process && wait.name == grant.name))
     });
     has_lasted || is_taken && has_led_away(&(lately.start.saturating_sub(SETTLING_TIME)..at))
 }

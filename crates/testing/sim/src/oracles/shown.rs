@@ -21,7 +21,9 @@ pub(super) fn samples(history: &History, verdict: &mut Verdict) {
                 && (tenure.span.start < sample.at || Some(tenure.term) == sample.term)
         });
         let latest = latest.filter(|tenure| {
-            own.is_none_or(|own| own.span.end < sample.at || !history.are_apart(own, tenure))
+            own.is_none_or(|own| {
+                own.span.end < sample.at && Some(own.term) != sample.term || !history.are_apart(own, tenure)
+            })
         });
         let latest = latest.max_by_key(|tenure| tenure.term);
         let error =
