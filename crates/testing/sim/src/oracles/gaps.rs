@@ -105,7 +105,7 @@ impl Gap<'_> {
                 });
             }
         }
-        self.check_during_move(joined, verdict);
+        checked_from = checked_from.min(self.check_during_move(joined, verdict));
         if self.is_clean_handover() {
             checked_from = span.start;
             let limit = HANDOVER_ROUND_TRIPS * history.round_trip + SCHEDULING_SLACK;
@@ -117,7 +117,8 @@ impl Gap<'_> {
     }
 
     /// While processes use two servers of a voter, the next holder may also have to wait for a new memory.
-    fn check_during_move(&self, joined: Duration, verdict: &mut Verdict) {
+    /// Returns from when the gap was under that limit.
+    fn check_during_move(&self, joined: Duration, verdict: &mut Verdict) -> Duration {
         let Self { history, name, span, .. } = self;
         let [_, (_, failover)] = self.limits();
         let limit = failover + history.scaled(health::MAX_REJOIN_TIME);
@@ -129,11 +130,13 @@ impl Gap<'_> {
                 && Health::of_all(history).apart_from_moves().reaches_all_voters(&window)
                 && history.waiters(name, &window).next().is_some()
         };
-        if let Some(start) = steps(span.start.max(joined)..span.end, history.ttl / 10).find(applies) {
-            verdict.check(Oracle::Failover, span.end <= start + limit, || {
-                format!("nobody held {name} in {span:?}, with steady addresses from {start:?}")
-            });
-        }
+        let Some(start) = steps(span.start.max(joined)..span.end, history.ttl / 10).find(applies) else {
+            return span.end;
+        };
+        verdict.check(Oracle::Failover, span.end <= start + limit, || {
+            format!("nobody held {name} in {span:?}, with steady addresses from {start:?}")
+        });
+        start
     }
 
     fn limits(&self) -> [(Oracle, Duration); 2] {

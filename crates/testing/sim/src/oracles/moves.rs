@@ -119,6 +119,15 @@ pub(super) fn holders_stay(history: &History, verdict: &mut Verdict) {
     }
 }
 
+/// Whether a majority has formed around each server of one of several voters. One of the two holders has to lose.
+pub(super) fn shares_voters_with_rival(history: &History, tenure: &Tenure) -> bool {
+    let is_rival = |other: &Tenure| {
+        overlap(&history.while_alive(other.process, &other.span), &tenure.span)
+            && history.are_apart(tenure, other)
+    };
+    history.present_voters.len() > 1 && history.tenures_of(&tenure.name).any(is_rival)
+}
+
 /// A process that has seen later versions in the other copy of a trusted memory takes this copy for a backup.
 pub(super) fn may_look_restored(history: &History, tenure: &Tenure, at: Duration) -> bool {
     let is_later = |grant: &Grant| {

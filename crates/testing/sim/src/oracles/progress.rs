@@ -6,7 +6,7 @@ use quorate_proto::default_fence_margin;
 
 use super::gaps::HANDOVER_LIMIT;
 use super::health::{self, Health};
-use super::moves::may_look_restored;
+use super::moves::{may_look_restored, shares_voters_with_rival};
 use super::{Oracle, Verdict};
 use crate::faults::Fault;
 use crate::history::{Grant, History, Tenure};
@@ -26,7 +26,10 @@ pub(super) fn leases_are_kept(history: &History, verdict: &mut Verdict) {
     for tenure in &history.tenures {
         let held =
             history.while_alive(tenure.process, &(tenure.span.start..tenure.stopping_at.min(history.ended)));
-        if must_hold(history, tenure, held.end) && !may_look_restored(history, tenure, held.end) {
+        if must_hold(history, tenure, held.end)
+            && !may_look_restored(history, tenure, held.end)
+            && !shares_voters_with_rival(history, tenure)
+        {
             let is_bystander = history.has_moved_by(held.end)
                 && !Health::of_host(history, tenure.host)
                     .faults()
