@@ -120,6 +120,7 @@ impl InertReason {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub struct VoterStatus {
     /// The voter's configured name.
     pub name: String,

@@ -129,7 +129,7 @@ impl Fault {
             Self::Link(links, fault) => world.network.begin_fault(links, fault),
             Self::VoterRestart(voter, _) => world.network.begin_fault(links_of(voter), LinkFault::Reset),
             Self::VoterError(voter, error) => {
-                world.servers_of(voter).for_each(|mut one| one.error = Some(error))
+                world.servers_of(voter).for_each(|mut one| one.error = Some(error));
             }
             Self::VoterClockStep(voter, by) => world.servers_of(voter).for_each(|mut one| one.ahead_us = by),
             Self::ScriptFlush(voter) => world.servers_of(voter).for_each(|mut one| one.flush_scripts()),

@@ -70,7 +70,7 @@ impl ResetClient {
         let records = surveyed.iter().filter_map(|one| one.result.as_ref().ok()).flat_map(Survey::records);
         let held = records.filter(|(_, record)| !record.is_released).map(|(name, _)| name);
         let read = (0..surveyed.len()).filter(|&voter| surveyed[voter].result.is_ok()).collect();
-        let names = self.voters.reserved_names(read, &Vec::from_iter(held)).await;
+        let names = self.voters.reserved_names(read, &held.collect::<Vec<_>>()).await;
         let names = names.ok_or(ResetRefusal::ReservationsUnread)?;
         if names.is_empty() { Ok(()) } else { Err(ResetRefusal::Reserved(names)) }
     }

@@ -70,7 +70,7 @@ fn oracles_detect_smaller_term_and_loss_after_move() {
         (Oracle::LargestTerm, |history| history.tenures[1].term = history.tenures[0].term),
         (Oracle::Unmoved, |history| history.tenures[0].loss = Some((TTL, quorate_proto::EndReason::Lapsed))),
         (Oracle::LeaseKept, |history| {
-            history.tenures[1].loss = Some((TTL, quorate_proto::EndReason::Lapsed))
+            history.tenures[1].loss = Some((TTL, quorate_proto::EndReason::Lapsed));
         }),
     ];
     for (oracle, lie) in rows {
