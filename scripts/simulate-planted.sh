@@ -2,7 +2,7 @@
 # Plants bugs in a copy of the working tree, one at a time, and counts the random runs of a workload that find each.
 #
 # usage: scripts/simulate-planted.sh FIRST_SEED SEEDS WORKLOAD PATCH…
-# Exits with 1 if no seed finds one of the bugs. The same seeds have to pass without a patch.
+# Exits with 1 if neither a seed nor a fixed scenario finds one of the bugs. The same seeds have to pass without a patch.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -26,16 +26,23 @@ copy_with() ( # patch
     GIT_INDEX_FILE=$folder/tree.index git --work-tree="$folder/tree" read-tree --reset -u "$tree"
 )
 
+in_copy=(--locked --quiet --profile simulation --manifest-path "$folder/tree/Cargo.toml" --target-dir "$folder" --package quorate-sim)
 missed=0
 printf 'from seed %s; the violations are in target/planted/NAME.log\n' "$first"
 for patch in "$@"; do
     name=$(basename "$patch" .patch)
     copy_with "$patch"
-    cargo build --locked --quiet --profile simulation --manifest-path "$folder/tree/Cargo.toml" --target-dir "$folder" \
-        --package quorate-sim --bin quorate-sim
+    cargo build "${in_copy[@]}" --bin quorate-sim
     "$folder/simulation/quorate-sim" run "$first" "$seeds" "$workload" >"$folder/$name.log" || [ $? -eq 1 ]
     sums=$(tail --lines=1 "$folder/$name.log")
     printf '%s: %s\n' "$name" "$sums"
-    [[ $sums == [1-9]* ]] || missed=1
+    [[ $sums != [1-9]* ]] || continue
+    # Some bugs need an order of events that is too rare for random runs.
+    cargo test "${in_copy[@]}" --test runs --no-run
+    if cargo test "${in_copy[@]}" --test runs >>"$folder/$name.log" 2>&1; then
+        missed=1
+    else
+        printf '%s: a fixed scenario finds it\n' "$name"
+    fi
 done
 exit "$missed"
