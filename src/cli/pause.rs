@@ -216,7 +216,8 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
             ));
         }
         PauseEvent::EmptyVoters => output::print_error(
-            "these voters store nothing for this key prefix; do the candidates have the same voters and keyPrefix?",
+            "these voters store nothing for this key prefix; do the candidates have the same voters and keyPrefix? \
+             Or has an address just moved?",
         ),
         PauseEvent::VoterWriteFailed(failure) => output::print_error(&failure.to_string()),
         PauseEvent::Reserved => {

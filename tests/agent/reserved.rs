@@ -10,7 +10,8 @@ use serde_json::json;
 
 const TTL: Duration = Duration::from_secs(3);
 const RESERVATION: &str = "held at 1799146800000000 by quorate:00ff";
-const WORDS: &str = "held on the former server of a voter's address; stopping that server ends this";
+const WORDS: &str =
+    "held on the former server of a voter's address; if the move is intended, stop that server";
 
 fn lease_key(name: &str) -> String {
     format!("quorate:{{{name}}}:lease")

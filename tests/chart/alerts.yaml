@@ -203,7 +203,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l}
             exp_annotations:
               summary: A leader still uses the former server of a voter's address.
-              description: n/l is held on the former server of a voter's address. Stopping that server ends this.
+              description: n/l is held on the former server of a voter's address. If the move is intended, stop that server.
               runbook: docs/reference/alerts.md#quoratenamereserved
 
   - name: one voter alone never has a margin, and no alert for it

@@ -439,8 +439,8 @@ groups:
         annotations:
           summary: A leader still uses the former server of a voter's address.
           description: >-
-            {{ $labels.namespace }}/{{ $labels.election }} is held on the former server of a voter's address. Stopping that server
-            ends this.
+            {{ $labels.namespace }}/{{ $labels.election }} is held on the former server of a voter's address. If the move is intended,
+            stop that server.
           runbook: docs/reference/alerts.md#quoratenamereserved
 
       - alert: QuorateGateFailing

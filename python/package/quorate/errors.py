@@ -136,7 +136,7 @@ class TakenError(NotAcquiredError):
         retry = "" if retry_in is None else f". Unless it is renewed, a retry can succeed in {_seconds(retry_in)}"
         text = f"{held} by {who}{renewed}: wait longer, or let the holder do the work{retry}"
         if reserved:
-            text = f"{held} on the former server of a voter's address; stopping that server ends this"
+            text = f"{held} on the former server of a voter's address; if the move is intended, stop that server"
         super().__init__(name, text, retry_in)
         self.limit = limit
         self.reserved = reserved

@@ -43,7 +43,9 @@ fn page_explains_reserved_name() {
     crate::reserved::reserve(&voters, "orders");
     let candidate = Launch::new("one", voters.urls(), TTL).start();
     let mut page = open(&candidate);
-    page.wait_for_text("Held on the former server of a voter's address. Stopping that server ends this.");
+    page.wait_for_text(
+        "Held on the former server of a voter's address. If the move is intended, stop that server.",
+    );
     let text = page.text();
     assert!(!text.contains("another client") && !text.contains("Nobody leads"), "{text}");
 }

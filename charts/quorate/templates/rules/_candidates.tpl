@@ -96,8 +96,8 @@
   annotations:
     summary: A leader still uses the former server of a voter's address.
     description: >-
-      {{ .election }} is held on the former server of a voter's address. Stopping that server
-      ends this.
+      {{ .election }} is held on the former server of a voter's address. If the move is intended,
+      stop that server.
     runbook: docs/reference/alerts.md#quoratenamereserved
 {{- end }}
 

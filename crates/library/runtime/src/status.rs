@@ -55,7 +55,7 @@ pub enum VoterStanding {
 
 /// What a reserved name is, and the remedy. Follows "NAME is" in every message about a reservation.
 pub const HELD_ON_FORMER_SERVER: &str =
-    "held on the former server of a voter's address; stopping that server ends this";
+    "held on the former server of a voter's address; if the move is intended, stop that server";
 
 /// A lease key of a client that is not Quorate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

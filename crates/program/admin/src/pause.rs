@@ -189,7 +189,8 @@ pub async fn pause(
 ) -> Result<PauseReport, PauseError> {
     let client = AdminClient::new(config).await;
     let voters = client.verify_voters().await?;
-    if all && voters.voter.iter().all(|voter| voter.state == VoterCondition::Amnesia) {
+    let are_voters_empty = voters.voter.iter().all(|voter| voter.state == VoterCondition::Amnesia);
+    if all && are_voters_empty {
         progress(PauseEvent::EmptyVoters)?;
     }
     let namespaces = if all { namespaces(&client, &voters).await } else { Vec::new() };
@@ -202,7 +203,8 @@ pub async fn pause(
         return Err(PauseError::TooManyPauses);
     }
     if !all && !before.iter().any(may_have_leader) && requests.pause(&client.election, now.at).is_none() {
-        progress(PauseEvent::NobodyLeads)?;
+        // Empty voters do not know who leads, as just after their address has moved.
+        progress(if are_voters_empty { PauseEvent::EmptyVoters } else { PauseEvent::NobodyLeads })?;
         if let Some(unknown) = unknown_name::detect_unknown_name(&client).await {
             progress(PauseEvent::UnknownName { suggestion: unknown.suggestion.as_deref() })?;
         }

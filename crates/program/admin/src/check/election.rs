@@ -110,7 +110,7 @@ fn check_lease_key(report: &VoterReport, findings: &mut Findings<'_>) {
             Topic::Reserved,
             "the name is held on the former server of this voter's address",
             "the holder has reserved the name on this server, which grants it to nobody meanwhile",
-            "stopping the former server ends this (docs/operate/redis.md#when-an-address-moves)",
+            "if the move is intended, stop the former server (docs/operate/redis.md#when-an-address-moves)",
         );
     }
     let Some(foreign) = report.foreign_key else { return };

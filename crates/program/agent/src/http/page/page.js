@@ -8,7 +8,7 @@ const TIMEOUT_MS = 5000;
 const MAX_ROWS = 200;
 const FAILURES_SHOWN_MS = 5 * 60 * 1000;
 const HIDDEN_LEADER = 'Voters that do not answer this candidate may have a leader.';
-const RESERVED = "Held on the former server of a voter's address. Stopping that server ends this.";
+const RESERVED = "Held on the former server of a voter's address. If the move is intended, stop that server.";
 
 const find = (id) => document.getElementById(id);
 
