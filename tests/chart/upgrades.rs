@@ -233,6 +233,7 @@ fn annotations_record_election_voters_and_ttl() {
         "quorate.dev/election": "quorate/space-release",
         "quorate.dev/voters": voters,
         "quorate.dev/ttl-ms": "10000",
+        "quorate.dev/voters-changed": "",
     });
     assert_eq!(notes(&all), &expected);
 }
