@@ -113,6 +113,10 @@ impl PendingElections {
             } else {
                 ElectionState::from_occupied_report(report)
             };
+            if seen == ElectionState::Reserved && self.covers_all_elections {
+                // A listing shows only some reserved names, so list again when these have ended.
+                self.remaining_listings = self.remaining_listings.max(1);
+            }
             self.record(&report.election, seen);
         }
         Ok(())
@@ -126,17 +130,8 @@ impl PendingElections {
             Some(client.slots().collect())
         };
         self.has_listing_failed = names.is_none();
-        if let Some(mut names) = names {
+        if let Some(names) = names {
             self.remaining_listings = self.remaining_listings.saturating_sub(1);
-            // A reserved name may have no record. The last listing suffices.
-            if self.covers_all_elections && self.remaining_listings == 0 {
-                let reserved = client.voters.reserved_names(client.poll().await.answering, &[]).await;
-                // The voters show only some reserved names, so list again until they show none.
-                if reserved.as_ref().is_none_or(|names| !names.is_empty()) {
-                    self.remaining_listings = 1;
-                }
-                names.extend(reserved.unwrap_or_default());
-            }
             self.elections = names.into_iter().map(|name| (name, ElectionState::Free)).collect();
         }
         Ok(self.elections.keys().cloned().collect())
@@ -208,7 +203,11 @@ async fn list_held_elections(
     if is_quorum(surveys.iter().map(|(name, _)| *name).filter(is_complete).collect()) {
         let records = surveys.iter().flat_map(|(_, survey)| survey.records());
         let held = records.filter(|(_, record)| !record.is_released);
-        return Ok(Some(held.map(|(election, _)| election.to_owned()).collect()));
+        // A reserved name may have no record.
+        let reserved = client.voters.reserved_names(report.answering, &[]).await;
+        return Ok(
+            reserved.map(|reserved| held.map(|(election, _)| election.to_owned()).chain(reserved).collect())
+        );
     }
 
     let may_list = surveyed.iter().filter(|(_, result)| match result {
