@@ -36,7 +36,7 @@ fn select_redis(namespace: &TestNamespace, pod: &str) {
 }
 
 fn lease_on_new_redis(namespace: &TestNamespace) -> String {
-    let read = "redis-cli --scan --pattern '*:lease' | xargs -r -n 1 redis-cli get";
+    let read = "redis-cli --scan --pattern '*:lease' | while read -r key; do redis-cli get \"$key\"; done";
     namespace.kubectl_stdout(&["exec", "new", "--", "sh", "-c", read])
 }
 
