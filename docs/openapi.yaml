@@ -334,7 +334,9 @@ paths:
       responses:
         "200": { $ref: "#/components/responses/Root", description: Ready. }
         "400": { $ref: "#/components/responses/Text", description: "`role`, `forMs` or `quorum` is not valid." }
-        "404": { $ref: "#/components/responses/NoSuchElection" }
+        "404":
+          description: The candidate takes no part in that election. A browser gets the page, which says so.
+          content: { text/plain: { schema: { type: string } }, text/html: { schema: { type: string } } }
         "503": { $ref: "#/components/responses/Root", description: Not ready. }
 
   /page.css:
@@ -558,7 +560,11 @@ components:
         voters: { type: integer, description: How many voters there are. }
         votersHeld: { type: integer, description: How many voters count towards its lease. }
         leader: { $ref: "#/components/schemas/Leader" }
-        leaderUnknown: { type: boolean, description: "True if `leader` is null, but voters that do not respond may hide a leader." }
+        leaderUnknown: { type: boolean, description: "True if `leader` is null, but this candidate cannot rule out a leader." }
+        leaderId: { type: string, description: "The leader's `id` in `candidates`, if another member of a set leads." }
+        notRenewedMs:
+          $ref: "#/components/schemas/Milliseconds"
+          description: For how long another leader has not been seen to renew. Present only after half of its TTL.
         work: { $ref: "#/components/schemas/Work" }
         voter: { type: array, items: { $ref: "#/components/schemas/Voter" } }
         voterChange: { $ref: "#/components/schemas/VoterChange" }
@@ -568,6 +574,10 @@ components:
           maxItems: 16
           items: { $ref: "#/components/schemas/Transition" }
         pause: { $ref: "#/components/schemas/Pause" }
+        pastPauses:
+          description: The latest 20 pauses that this candidate saw end, with the end as `until`. Absent if there are none.
+          type: array
+          items: { $ref: "#/components/schemas/Pause" }
         history:
           description: The latest leaderships of this election by any candidate, oldest first.
           type: array
@@ -591,6 +601,17 @@ components:
         ttlMs: { $ref: "#/components/schemas/Milliseconds" }
         quorum: { type: integer }
         voters: { type: integer }
+        voter:
+          type: array
+          items:
+            description: The fields are those of `Voter`.
+            type: object
+            required: [name, reachable, standing, error]
+            properties:
+              name: { type: string }
+              reachable: { type: boolean }
+              standing: { type: [string, "null"], enum: [member, joining, null] }
+              error: { type: [string, "null"] }
         voterChange: { $ref: "#/components/schemas/VoterChange" }
         elections:
           type: array
@@ -607,6 +628,8 @@ components:
               validityRemainingMs: { $ref: "#/components/schemas/Milliseconds" }
               leader: { $ref: "#/components/schemas/Leader" }
               leaderUnknown: { type: boolean }
+              leaderId: { type: string }
+              notRenewedMs: { $ref: "#/components/schemas/Milliseconds" }
               reserved: { type: boolean, description: "Present and true if the name is held on the former server of a voter's address." }
               work: { $ref: "#/components/schemas/Work" }
         candidates: { $ref: "#/components/schemas/Candidates" }
@@ -619,6 +642,11 @@ components:
         type: object
         required: [identity, address, priority, unable]
         properties:
+          id: { type: string, description: Tells candidates with the same name apart. }
+          isOwn: { type: boolean, description: True for the candidate that responds. }
+          silentMs:
+            $ref: "#/components/schemas/Milliseconds"
+            description: How old its entry was when it was read. Present only if the next one was overdue, as after a crash.
           identity: { type: string }
           address: { type: [string, "null"] }
           priority: { type: integer, minimum: 0 }

@@ -13,10 +13,13 @@ pub(super) fn names(candidates: &[CandidateReport]) -> String {
     candidates.iter().map(describe_candidate).collect::<Vec<_>>().join(", ")
 }
 
-fn describe_candidate(CandidateReport { identity, priority, unable, .. }: &CandidateReport) -> String {
+fn describe_candidate(
+    CandidateReport { identity, priority, unable, silent_ms, .. }: &CandidateReport,
+) -> String {
     let priority = (*priority > 0).then(|| format!("priority {priority}"));
     let unable = unable.as_ref().map(|why| format!("cannot lead: {why}"));
-    let more: Vec<_> = priority.into_iter().chain(unable).collect();
+    let silent = silent_ms.map(|ms| format!("silent for {} s", ms / 1000));
+    let more: Vec<_> = priority.into_iter().chain(unable).chain(silent).collect();
     if more.is_empty() { identity.clone() } else { format!("{identity} ({})", more.join("; ")) }
 }
 

@@ -1,5 +1,6 @@
 //! The page of an agent, in a real browser.
 
+mod freshness;
 mod silence;
 mod timeline;
 
@@ -17,12 +18,18 @@ use crate::http::browser::Browser;
 /// The screen widths of a phone, a tablet and a desktop.
 const WIDTHS: [u32; 3] = [360, 768, 1280];
 /// The page with its style and script, in bytes: an agent on a slow line shows it at once.
-const MAX_PAGE_BYTES: u64 = 36 * 1024;
+const MAX_PAGE_BYTES: u64 = 46 * 1024;
 /// For commands, which do not retry.
 const LONG_VOTER_TIMEOUT: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
 
 fn open(agent: &Agent) -> Browser {
     Browser::open(&format!("http://{}/", agent.address))
+}
+
+/// Makes the page get `status` as the answer to every request.
+fn show(page: &mut Browser, status: &Value) {
+    page.evaluate(&format!("fetch = async () => Response.json({status}); latest = undefined"));
+    eventually("the page has asked", || page.evaluate("latest !== undefined") == true);
 }
 
 /// Kills the agent, and reserves its port until the result is dropped. The page keeps polling that port, and
@@ -101,7 +108,7 @@ fn page_shows_leader_and_voters_and_follows_handover() {
     let since = status["since"].clone();
     status["history"] =
         json!([{"identity": "three", "from": since, "endedBefore": since, "ended": "expired"}]);
-    page.evaluate(&format!("show({status})"));
+    show(&mut page, &status);
     assert!(page.text().contains(" or earlier"), "{}", page.text());
     assert_history_has_one_line_per_row(&mut page, status);
 }
@@ -145,7 +152,7 @@ fn assert_history_has_one_line_per_row(page: &mut Browser, mut status: Value) {
         json!([{"at": status["since"], "event": "leader-changed", "term": 1, "leader": POD}]);
     status["candidates"] = json!([{"identity": POD, "address": "10.244.1.17:9797", "priority": 0, "unable": "its worker is not healthy"},
         {"identity": "two", "address": "10.244.2.9:9797", "priority": 100}]);
-    page.evaluate(&format!("show({status})"));
+    show(page, &status);
 
     assert_fits_all_viewports(page, "pods");
     for width in [768, 1280] {
@@ -265,7 +272,7 @@ fn set_row_links_to_election_page() {
     page.wait_for_text("a&b #0");
 }
 
-/// The document is that of docs/reference/http-api.md; nothing replaces it, because the agent has ended.
+/// The document is that of docs/reference/http-api.md.
 #[test]
 #[ignore = "needs Chromium"]
 fn set_page_has_filterable_table() {
@@ -283,7 +290,7 @@ fn set_page_has_filterable_table() {
         json!({"election": format!("shard-{number}"), "role": role, "phase": "observing", "leader": leader})
     };
     let elections: Vec<_> = (0..500).map(election).collect();
-    page.evaluate(&format!("show({})", json!({"identity": "orders-1", "elections": elections})));
+    show(&mut page, &json!({"identity": "orders-1", "elections": elections}));
     let text = page.text();
     for expected in
         ["Without a leader: 1 of 500", "(leads 167 of 500)", "200 of 500 are shown", "orders-2 in west"]
@@ -292,15 +299,19 @@ fn set_page_has_filterable_table() {
     }
     assert_fits_all_viewports(&mut page, "many");
 
-    page.evaluate("find('filter').value = 'SHARD-49'; find('filter').dispatchEvent(new Event('input'))");
+    page.evaluate("find('filter').value = ' SHARD-49 '; find('filter').dispatchEvent(new Event('input'))");
     let text = page.text();
     assert!(text.contains("11 of 500 are shown") && text.contains("shard-499"), "{text}");
     assert!(!text.contains("shard-48") && !text.contains("Voters"), "{text}");
     let link = page.evaluate("document.querySelector('#elections tbody a').getAttribute('href')");
     assert_eq!(link, "?election=shard-49");
 
+    page.evaluate("document.querySelectorAll('#elections tbody a')[1].focus()");
+    page.evaluate("find('filter').value = 'shard-490'; find('filter').dispatchEvent(new Event('input'))");
+    assert_eq!(page.evaluate("document.activeElement.textContent"), "shard-490", "the focus follows its row");
+
     let paused = json!({"election": "orders", "role": "standby", "phase": "paused", "leader": null});
-    page.evaluate(&format!("show({})", json!({"identity": "orders-1", "elections": [paused]})));
+    show(&mut page, &json!({"identity": "orders-1", "elections": [paused]}));
     assert!(page.text().contains("Paused: 1 of 1"), "{}", page.text());
 }
 

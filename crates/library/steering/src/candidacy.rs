@@ -459,7 +459,7 @@ impl Steering {
         log: &mut ChangeLog,
     ) -> BoxFuture<'static, ReadAfterQuorum> {
         let now = clock::now().at;
-        self.view.learn(now, read, pending.index, &self.directory);
+        self.view.learn(now, read, pending.index, &self.local.candidate.id, &self.directory);
         self.has_unpublished_status = self.refresh_work(requests, now);
         self.decide(requests, now, log);
         if !self.is_election_set() || self.previous_roster_store.is_some() {
@@ -493,7 +493,7 @@ impl Steering {
             rebalancer.learn(election, members);
         }
 
-        self.view.learn(now.at, read, index, &self.directory);
+        self.view.learn(now.at, read, index, &self.local.candidate.id, &self.directory);
         self.view.end_read();
         self.clusters.report(election, &self.local.candidate, &self.view.roster, &self.entries, now.at);
 

@@ -65,7 +65,7 @@ pub use self::rollout::{Revision, TrialTimeout, WorkPolicy};
 pub use self::roster::cluster_fingerprint::{AMBIGUOUS_CLUSTERS, ClusterFingerprint, InCluster};
 pub use self::roster::store::RosterStore;
 pub use self::roster::{CandidateStatus, Roster};
-pub use self::set_status::SetStatus;
+pub use self::set_status::{LeaderKnowledge, SetStatus};
 pub use self::switchover::queue::{SwitchoverQueue, switchover_channel};
 pub use self::switchover::refusal::SwitchoverError;
 pub use self::switchover::work_wait::{AwaitedWork, WorkOutcome, unready_leader};

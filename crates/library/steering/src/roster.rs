@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::balance::MemberId;
-use quorate_proto::{Moment, Term};
+use quorate_proto::{Moment, Term, whole_ms};
 use quorate_redis::{MAX_NOTES, Note};
 use quorate_runtime::{Leader, WorkState, printable};
 use serde::{Deserialize, Serialize};
@@ -20,10 +20,13 @@ use self::work::{PublishedWorkState, WorkNote};
 use crate::churn::pods::PodNote;
 use crate::notes::digest::Digest;
 use crate::notes::shorten_to_fit;
+use crate::pacing::NOTE_TTL_INTERVALS;
 use crate::revision::{RevisionNote, RevisionStatus};
 
 /// What this version of Quorate writes as [`CandidateStatus::notes_version`].
 pub(crate) const NOTES_VERSION: u8 = 1;
+/// How much later than planned a running candidate may write its status, because voters are slow.
+const WRITE_GRACE: Duration = Duration::from_secs(2);
 
 /// The status that a candidate shares with the others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,6 +36,15 @@ pub struct CandidateStatus {
     /// The candidacy's random ID in hexadecimal, so that identities need not be unique.
     #[serde(skip)]
     pub id: String,
+    /// Whether the status is that of the candidate that has read it.
+    #[serde(skip)]
+    pub is_own: bool,
+    /// How old the status was when it was read, if the candidate should have written a newer one by then.
+    #[serde(skip)]
+    pub silent_ms: Option<u64>,
+    /// For how long voters keep the status, from which readers work out its age. The last release omits it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) kept_ms: Option<u64>,
     /// The candidate's configured name, which operators see.
     pub identity: String,
     /// The address of the candidate's HTTP API.
@@ -131,7 +143,8 @@ impl CandidateStatus {
 
     /// Serializes the status, dropping the least important fields until it fits the voters' size limit.
     pub(crate) fn note(&self, ttl: Duration) -> Note {
-        let shorten: [fn(&mut Self); 11] = [
+        let shorten: [fn(&mut Self); 12] = [
+            |status| status.kept_ms = None,
             |status| status.backoffs = None,
             |status| status.leads = None,
             |status| status.pod = None,
@@ -150,6 +163,13 @@ impl CandidateStatus {
     /// The empty entry that removes the candidate from the voters' list.
     pub(crate) fn tombstone(&self) -> Note {
         Note { name: self.id.clone(), text: String::new(), left: Duration::ZERO }
+    }
+
+    /// The age of a status that voters keep for `left` more, if the next one is later than `grace`.
+    fn silence(&self, left: Duration, grace: Duration) -> Option<u64> {
+        let kept = Duration::from_millis(self.kept_ms?);
+        let age = kept.saturating_sub(left);
+        (age > kept / NOTE_TTL_INTERVALS + grace).then(|| whole_ms(age))
     }
 
     fn read(note: &Note) -> Option<Self> {
@@ -188,7 +208,23 @@ impl Roster {
         // status.
         known.sort_by(|(a, _), (b, _)| (&a.id, b.heartbeat).cmp(&(&b.id, a.heartbeat)));
         known.dedup_by(|(later, _), (first, _)| later.id == first.id);
+        let ends_of_leaders = known.iter().filter(|(one, _)| one.leads == Some(true)).map(|(_, ends)| *ends);
+        let newest_leader = ends_of_leaders.reduce(Moment::latest);
+        for (one, ends) in &mut known {
+            // A leader that was replaced without a word has most likely crashed.
+            let is_replaced =
+                one.leads == Some(true) && newest_leader.is_some_and(|newest| ends.is_before(newest));
+            let grace = if is_replaced { Duration::ZERO } else { WRITE_GRACE };
+            one.silent_ms = one.silence(ends.observer_elapsed(now), grace);
+        }
         self.0 = known.into();
+    }
+
+    /// Marks the status of the candidate that reads this list.
+    pub(crate) fn mark_own(&mut self, id: &str) {
+        for (one, _) in Arc::make_mut(&mut self.0) {
+            one.is_own = one.id == id;
+        }
     }
 
     /// Adds the candidates that were not known before.

@@ -5,6 +5,7 @@ use quorate_runtime::{ElectionHandle, Leader, Phase, Role, VoterChangeStatus, Wo
 use serde::Serialize;
 
 use crate::directory::Directory;
+use crate::roster::note_name;
 
 /// The `/status` document of a candidate that takes part in several elections. Each election also has a more
 /// detailed document.
@@ -34,14 +35,40 @@ struct Summary {
     since: String,
     validity_remaining_ms: u64,
     leader: Option<Leader>,
-    /// Whether silent voters may hide a leader.
-    leader_unknown: bool,
+    #[serde(flatten)]
+    knowledge: LeaderKnowledge,
     /// Whether the name is held on the former server of a voter's address.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     reserved: bool,
     /// The state of the leader's work.
     #[serde(skip_serializing_if = "Option::is_none")]
     work: Option<WorkState>,
+}
+
+/// What `/status` says about the leader besides its description.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LeaderKnowledge {
+    /// Whether there may be a leader although this candidate knows none.
+    leader_unknown: bool,
+    /// The leader's ID among the candidates, if another member of a set leads.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    leader_id: Option<String>,
+    /// For how long the leader has not been seen to renew, if a renewal is overdue.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    not_renewed_ms: Option<u64>,
+}
+
+impl LeaderKnowledge {
+    /// What the candidate knows at `now`.
+    #[must_use]
+    pub fn new(handle: &ElectionHandle, now: Now) -> Self {
+        Self {
+            leader_unknown: handle.is_leader_unknown(now.at),
+            leader_id: handle.leader(now.at).and_then(|leader| leader.member()).map(note_name),
+            not_renewed_ms: handle.overdue_renewal(now.at).map(whole_ms),
+        }
+    }
 }
 
 impl SetStatus {
@@ -77,7 +104,7 @@ impl Summary {
             since: handle.role_since(),
             validity_remaining_ms: whole_ms(handle.remaining(now.at)),
             leader: handle.leader(now.at),
-            leader_unknown: handle.is_leader_unknown(now.at),
+            knowledge: LeaderKnowledge::new(handle, now),
             reserved: handle.is_reserved(now.at),
             work,
         }

@@ -52,14 +52,15 @@ fn timeline_shows_leaderships_gaps_and_reasons() {
     page.wait_for_text("4 of the last 7 changes counted as churn");
     page.wait_for_text("idle (this one)");
 
-    let lanes = json!(["a", "b", "c", "an unlisted leader", "idle", "no leader", "paused", "unknown"]);
+    let lanes =
+        json!(["a", "b", "c", "an unlisted leader", "idle", "no leader", "paused or no leader", "unknown"]);
     assert_eq!(texts(page, "#lanes .lane > span"), lanes);
     assert_eq!(
         texts(page, ".bar:not(.current)"),
         json!(["29 d", "?", "20 ms", "30 min", "60 s", "48 s", "?"])
     );
     assert_eq!(texts(page, ".bar.open"), json!(["?", "?"]));
-    assert_eq!(texts(page, ".gap.paused"), json!(["60 min"]));
+    assert_eq!(texts(page, ".gap.either"), json!(["60 min"]));
     assert_eq!(
         texts(page, ".gap.nobody").as_array().unwrap()[..3],
         ["4 ms", "5 ms", "11 s"],

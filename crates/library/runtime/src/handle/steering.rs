@@ -9,10 +9,13 @@ use quorate_proto::{EndReason, Moment, Term};
 use quorate_work_contract::{Claim, RunResult, StopDecision, WorkEvent, WorkResults};
 
 use super::ElectionHandle;
-use crate::events::ElectionEvent;
+use crate::events::{ElectionEvent, rfc3339};
 use crate::metrics_sink::end_reason_str;
 use crate::predecessor::Succession;
 use crate::status::{Pause, Tenure};
+
+/// How many ended pauses a candidate remembers, as many as the status page draws leaderships.
+const MAX_PAST_PAUSES: usize = 20;
 
 /// Publishes an election's pause, history and handover reasons. Cannot begin, extend or end a leadership.
 #[derive(Clone)]
@@ -28,6 +31,7 @@ pub trait EventSink: Send + Sync {
 #[derive(Default)]
 pub(crate) struct OperatorState {
     pub(crate) pause: Option<Pause>,
+    pub(super) past_pauses: Box<[Pause]>,
     pub(super) history: Vec<Tenure>,
     pub(super) other_clusters: OtherClusterCandidates,
     /// A term, and how long the election had no leader before that term.
@@ -81,6 +85,14 @@ pub struct OtherClusterCandidates {
 }
 
 impl OperatorState {
+    /// Replaces the pause, and remembers when the previous one ended.
+    fn replace_pause(&mut self, pause: Option<Pause>, wall_us: u64) {
+        let Some(mut ended) = std::mem::replace(&mut self.pause, pause) else { return };
+        ended.until = ended.until.min(rfc3339(wall_us));
+        let forgotten = (self.past_pauses.len() + 1).saturating_sub(MAX_PAST_PAUSES);
+        self.past_pauses = self.past_pauses.iter().skip(forgotten).cloned().chain([ended]).collect();
+    }
+
     /// Records a leadership as lapsed if it is given up after its soft deadline. A program of the library
     /// resigns when its lease runs out, which would otherwise look like a handover.
     pub(super) fn record_lapse(&mut self, claim: &Claim, now: Moment) {
@@ -102,8 +114,9 @@ impl SteeringHandle {
         let mut observations = self.observations();
         let is_change = observations.operator_state.pause.as_ref() != pause;
         if is_change {
-            self.shared.latch_work_tried(&observations, clock::now().at);
-            observations.operator_state.pause = pause.cloned();
+            let now = clock::now();
+            self.shared.latch_work_tried(&observations, now.at);
+            observations.operator_state.replace_pause(pause.cloned(), now.wall_us);
         }
         is_change
     }

@@ -84,6 +84,7 @@ impl LocalCandidate {
     /// Increments the heartbeat, and returns the candidate's status in the form that voters store.
     pub(crate) fn note(&mut self, ttl: Duration) -> Note {
         self.candidate.heartbeat += 1;
+        self.candidate.kept_ms = Some(quorate_proto::whole_ms(ttl));
         self.candidate.note(ttl)
     }
 

@@ -99,10 +99,18 @@ impl RosterView {
 
     /// Updates the list of candidates from the voters' responses. `index` is this candidacy's position in the
     /// batched request.
-    pub(super) fn learn(&mut self, now: Moment, read: &NotesRead, index: usize, directory: &Directory) {
+    pub(super) fn learn(
+        &mut self,
+        now: Moment,
+        read: &NotesRead,
+        index: usize,
+        own_id: &str,
+        directory: &Directory,
+    ) {
         let election = &directory.candidate_info().election;
         let was_full = self.roster.is_full();
         self.roster.learn(now, read.candidates(index));
+        self.roster.mark_own(own_id);
         if self.roster.is_full() && !was_full {
             change_log::full_roster(election);
         }

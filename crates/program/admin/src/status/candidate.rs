@@ -20,6 +20,9 @@ pub struct CandidateReport {
     pub priority: u16,
     /// Why the candidate could not lead now.
     pub unable: Option<String>,
+    /// For how long the candidate has not written its status, if that is overdue.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub silent_ms: Option<u64>,
     /// The revision of the candidate's work, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revision: Option<RevisionStatus>,
@@ -51,8 +54,9 @@ impl CandidateReport {
 impl From<CandidateStatus> for CandidateReport {
     fn from(candidate: CandidateStatus) -> Self {
         let revision = candidate.revision_status();
-        let CandidateStatus { identity, address, owner, priority, unable, cluster, .. } = candidate;
-        Self { identity, address, owner, priority, unable, revision, cluster }
+        let CandidateStatus { identity, address, owner, priority, unable, silent_ms, cluster, .. } =
+            candidate;
+        Self { identity, address, owner, priority, unable, silent_ms, revision, cluster }
     }
 }
 

@@ -5,8 +5,9 @@ use axum::extract::{RawQuery, State};
 use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse, Response};
 use quorate_host::clock;
-use quorate_runtime::{Snapshot, WorkState, rfc3339};
-use quorate_steering::{CandidateStatus, RevisionStatus, SetStatus};
+use quorate_proto::Now;
+use quorate_runtime::{Pause, Snapshot, VoterStanding, VoterStatus, WorkState, rfc3339};
+use quorate_steering::{CandidateStatus, LeaderKnowledge, RevisionStatus, SetStatus};
 use serde::Serialize;
 
 use super::Endpoints;
@@ -40,16 +41,59 @@ impl<T> Status<T> {
 struct ElectionStatus {
     #[serde(flatten)]
     snapshot: Snapshot,
-    /// Whether silent voters may hide a leader.
-    leader_unknown: bool,
+    #[serde(flatten)]
+    knowledge: LeaderKnowledge,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    past_pauses: Vec<Pause>,
     leader_changes: Vec<LeaderChange>,
     /// This candidate's time, so that the page need not trust the browser's clock.
     now: String,
 }
 
+/// The status of a set, and of the voters that its elections share.
+#[derive(Serialize)]
+struct SetWithVoters {
+    #[serde(flatten)]
+    set: SetStatus,
+    voter: Vec<SetVoter>,
+}
+
+/// The fields of a voter that do not concern one lease.
+#[derive(Serialize)]
+struct SetVoter {
+    name: String,
+    reachable: bool,
+    standing: Option<VoterStanding>,
+    error: Option<String>,
+}
+
+impl SetWithVoters {
+    fn new(endpoints: &Endpoints, now: Now) -> Self {
+        let entries = endpoints.directory.all();
+        // All elections have the same voters, so any one of them can describe the voters.
+        let handle = endpoints.voter_monitor().or_else(|| entries.first().map(|entry| &entry.handle));
+        let voters = handle.map(|handle| handle.snapshot(now).voter).unwrap_or_default();
+        let describe = |VoterStatus { name, reachable, standing, error, .. }| SetVoter {
+            name,
+            reachable,
+            standing,
+            error,
+        };
+        Self {
+            set: SetStatus::new(&endpoints.directory, now),
+            voter: voters.into_iter().map(describe).collect(),
+        }
+    }
+}
+
 /// A candidate in `/status`, with the fields that `quorate status` shows.
 #[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
 struct Candidate {
+    id: String,
+    is_own: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    silent_ms: Option<u64>,
     identity: String,
     address: Option<String>,
     priority: u16,
@@ -67,8 +111,8 @@ pub(super) async fn status(
 
     let describe = |candidate: CandidateStatus| {
         let revision = candidate.revision_status();
-        let CandidateStatus { identity, address, priority, unable, .. } = candidate;
-        Candidate { identity, address, priority, unable, revision }
+        let CandidateStatus { id, is_own, silent_ms, identity, address, priority, unable, .. } = candidate;
+        Candidate { id, is_own, silent_ms, identity, address, priority, unable, revision }
     };
     let listed = |all: Vec<CandidateStatus>| {
         let mut candidates: Vec<_> = all.into_iter().map(describe).collect();
@@ -79,14 +123,16 @@ pub(super) async fn status(
 
     let document = if endpoints.targets_whole_set(query) {
         let candidates = listed(endpoints.directory.candidates(now.at));
-        Json(Status::new(SetStatus::new(&endpoints.directory, now), None, candidates)).into_response()
+        Json(Status::new(SetWithVoters::new(&endpoints, now), None, candidates)).into_response()
     } else {
         let entry = endpoints.single_election(query)?;
         let candidates = listed(entry.candidates(now.at));
         let snapshot = entry.handle.snapshot(now);
         let leader_changes = leader_changes(&snapshot.history);
-        let leader_unknown = entry.handle.is_leader_unknown(now.at);
-        let election = ElectionStatus { snapshot, leader_unknown, leader_changes, now: rfc3339(now.wall_us) };
+        let knowledge = LeaderKnowledge::new(&entry.handle, now);
+        let past_pauses = entry.handle.past_pauses();
+        let election =
+            ElectionStatus { snapshot, knowledge, past_pauses, leader_changes, now: rfc3339(now.wall_us) };
         Json(Status::new(election, entry.leader_work(now.at), candidates)).into_response()
     };
 

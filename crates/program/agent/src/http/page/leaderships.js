@@ -53,13 +53,29 @@ const gapBetween = (led, next) => {
 
   // A successor that was cut off measures too much, and one whose clock is ahead records too much.
   const ms = measured === null ? recorded : Math.min(measured, recorded ?? measured);
-  return { kind: led.ended === 'pause' ? 'paused' : 'nobody', ms };
+  return { kind: 'nobody', ms, end: next.from };
 };
 
 // The time since the last leadership, which has no known successor.
 const gapUntilNow = (led, status) => {
   if (status.leaderUnknown) return { kind: 'unknown', ms: null };
-  return { kind: status.pause ? 'paused' : 'nobody', ms: elapsed(led.to, status.now) };
+  return { kind: 'nobody', ms: elapsed(led.to, status.now), end: status.now };
+};
+
+// Splits a gap into the time that was paused and the rest. Voters store no past pauses, so only a candidate that
+// ran during a pause knows its length.
+const partsOf = (led, gap, { pause, pastPauses = [] }) => {
+  if (gap.kind === 'unknown') return [gap];
+  const end = Date.parse(gap.end);
+  let [reached, paused] = [gap.ms === null ? Date.parse(led.from) : end - gap.ms, 0];
+  for (const { since, until } of [...pastPauses, ...pause ? [pause] : []]) {
+    const to = Math.min(Date.parse(until), end);
+    paused += Math.max(0, to - Math.max(Date.parse(since), reached)) || 0;
+    reached = Math.max(reached, to);
+  }
+  if (!paused) return [led.ended === 'pause' ? { kind: 'either', ms: gap.ms } : gap];
+  const rest = gap.ms === null ? null : gap.ms - paused;
+  return [{ kind: 'paused', ms: paused }, ...rest === null || rest >= 1 ? [{ kind: 'nobody', ms: rest }] : []];
 };
 
 // The latest leaderships, oldest first.
@@ -77,14 +93,17 @@ const leadershipsOf = (status) => {
     const isCurrent = !next && !led.to && led.term === leader?.term;
     const change = leaderChanges.find(({ term }) => term === led.term);
     const lastGap = isCurrent ? null : gapUntilNow(led, status);
+    const gap = next ? gapBetween(led, next) : lastGap;
+    const overdueMs = isCurrent ? status.notRenewedMs ?? 0 : 0;
+    const ms = elapsed(led.from, isCurrent ? status.now : led.to);
     return {
       ...led,
-      isCurrent,
+      isCurrent: isCurrent && !overdueMs,
       // The `to` of a crashed leader is only its last sign of life.
-      isEndUnknown: !isCurrent && (!led.to || led.ended === 'expired' || led.cutOff === CONTAINER_KILLED),
-      ms: elapsed(led.from, isCurrent ? status.now : led.to),
+      isEndUnknown: (!isCurrent || overdueMs > 0) && (!led.to || led.ended === 'expired' || led.cutOff === CONTAINER_KILLED),
+      ms: ms && Math.max(0, ms - overdueMs),
       change: change && { at: change.at, verdict: verdictOf(change), reason: reasonOf(led, change) },
-      gap: next ? gapBetween(led, next) : lastGap,
+      gap: gap && { ...gap, parts: partsOf(led, gap, status) },
     };
   });
 };

@@ -1,70 +1,24 @@
-// Shows /status, and requests it again every second while the page is visible.
-'use strict';
+// Shows the status of an election or a set, as far as freshness.js vouches for it.
 
-const INTERVAL_MS = 1000;
-// A suspended agent keeps connections open without a response.
-const TIMEOUT_MS = 5000;
 // More rows would only cost time: the filter finds the other elections.
 const MAX_ROWS = 200;
 const FAILURES_SHOWN_MS = 5 * 60 * 1000;
-const HIDDEN_LEADER = 'Voters that do not answer this candidate may have a leader.';
+const HIDDEN_LEADER = 'This candidate has no recent answer from enough voters to rule out a leader.';
+const TOO_FEW_CAN_VOTE = 'Too few voters can vote yet in an election. A running candidate lets them join within one or two TTLs, or logs why not.';
 const RESERVED = "Held on the former server of a voter's address. If the move is intended, stop that server.";
 
-const find = (id) => document.getElementById(id);
-
-// Writes only what has changed: a screen reader keeps its place and repeats nothing. Text from others is never HTML.
-const put = (element, text, kind = '') => {
-  if (element.textContent !== text) element.textContent = text;
-  if (element.className !== kind) element.className = kind;
-};
-
-// Fills a table. A cell is text or [text, class]. The first cell heads its row and may be a link: [text,
-// class, address].
-const fill = (id, rows) => {
-  const section = find(id);
-  const body = section.querySelector('tbody');
-  // A section with a filter stays visible, so that the filter can be changed.
-  section.hidden = rows.length === 0 && !section.querySelector('input');
-  while (body.rows.length > rows.length) body.deleteRow(-1);
-  rows.forEach((cells, index) => {
-    const row = body.rows[index] ?? body.insertRow();
-    cells.forEach((cell, column) => {
-      const [text, kind, address] = [cell].flat();
-      let place = row.cells[column] ?? row.appendChild(document.createElement(column ? 'td' : 'th'));
-      if (column === 0) place.scope = 'row';
-      if (address) {
-        place = place.firstElementChild ?? place.appendChild(document.createElement('a'));
-        if (place.getAttribute('href') !== address) place.setAttribute('href', address);
-      }
-      put(place, text, kind);
-    });
-  });
-};
-
-const list = (facts) => {
-  const known = facts.filter(([, value]) => value != null).flat().map(String);
-  const place = find('facts');
-  while (place.children.length > known.length) place.lastChild.remove();
-  known.forEach((text, index) => {
-    put(place.children[index] ?? place.appendChild(document.createElement(index % 2 ? 'dd' : 'dt')), text);
-  });
-};
-
-// Formats a time in the browser's time zone, and with the date only if it is not today.
-const time = (text) => {
-  const at = new Date(text);
-  return at.toDateString() === new Date().toDateString() ? at.toLocaleTimeString() : at.toLocaleString();
-};
 // Natural sort order: "shard-2" comes before "shard-10".
 const order = new Intl.Collator(undefined, { numeric: true });
 const called = (leader) => leader.identity ?? 'a candidate without a name';
 const whole = (place) => (place.cluster ? `${called(place)} in ${place.cluster}` : called(place));
+const seconds = (ms) => `${Math.floor(ms / 1000)} s`;
+const notRenewed = ({ notRenewedMs }) => `has not renewed for ${seconds(notRenewedMs)}`;
 const address = (election) => `?election=${encodeURIComponent(election)}`;
 
-const end = (led, leader) => {
+const end = (led, { leader, notRenewedMs }) => {
   if (led.to) return time(led.to);
   if (led.endedBefore) return `${time(led.endedBefore)} or earlier`;
-  return led.term === leader?.term ? 'now' : 'unknown';
+  return led.term === leader?.term && !notRenewedMs ? 'now' : 'unknown';
 };
 
 const CONTAINER_KILLED = 'container killed';
@@ -78,7 +32,7 @@ const whyEnded = ({ ended, by, exitCode, cutOff }, reason = ended) => {
 };
 
 const holder = (voter, status) => {
-  if (voter.holdsLeader) return [called(status.leader), 'name good'];
+  if (voter.holdsLeader && status.leader) return [called(status.leader), status.notRenewedMs ? 'name' : 'name good'];
   if (!voter.reachable) return 'unknown';
   if (voter.reserved) return ['somebody on the former server', 'bad'];
   if (voter.foreignKey) return ['another client', 'bad'];
@@ -88,13 +42,21 @@ const holder = (voter, status) => {
 const state = (voter) => {
   if (voter.error) return [voter.error, 'bad'];
   if (!voter.reachable) return ['does not answer', 'bad'];
-  return voter.standing === 'joining' ? 'new or lost its data, cannot vote yet' : 'can vote';
+  return voter.standing === 'member' ? 'can vote' : 'new or lost its data, cannot vote yet';
 };
 
-const headline = (text, about) => {
-  document.title = `${text}: ${about}`;
+const canVote = (voter) => voter.reachable && voter.standing === 'member';
+
+const showVoterProblems = ({ voter: voters = [] }) => {
+  const troubled = voters.filter((voter) => voter.error || !canVote(voter));
+  put(find('trouble'), troubled.map((voter) => `Voter ${voter.name}: ${[state(voter)].flat()[0]}`).join('\n'));
+};
+
+const headline = (text, about, isBad) => {
+  // A hidden page asks nothing, so its tab claims nothing.
+  document.title = document.hidden ? about : `${text}: ${about}`;
   put(find('election'), about);
-  put(find('leader'), text);
+  put(find('leader'), text, isBad ? 'bad' : '');
 };
 
 const showPause = (pause) => {
@@ -112,7 +74,8 @@ const showChange = (change) => {
 };
 
 // Describes the missing quorum if too few voters of a required list respond.
-const lackOfQuorum = ({ voter: voters, voterChange: change }) => {
+const lackOfQuorum = ({ voter: voters = [], voterChange: change }) => {
+  if (voters.length === 0) return '';
   const all = voters.map((voter) => voter.name);
   const lists = { prepared: [change?.from, change?.to], joint: [change?.from, change?.to] }[change?.stage] ?? [all];
   return lists.map((names) => {
@@ -122,8 +85,15 @@ const lackOfQuorum = ({ voter: voters, voterChange: change }) => {
   }).find(Boolean) ?? '';
 };
 
+// Why nobody can be elected although a quorum responds, in the words of `quorate status`.
+const lackOfVotes = ({ voter: voters = [], quorum }) => (
+  voters.length && voters.filter(canVote).length < quorum ? TOO_FEW_CAN_VOTE : ''
+);
+
 // A leader that publishes no work state counts as working.
 const isWorking = ({ work }) => work == null || work === 'ready';
+
+const isHealthy = (election) => isWorking(election) && !election.notRenewedMs;
 
 const describeRevision = ({ name, standing }) => ({
   pending: `revision ${name} waits for a trial`,
@@ -145,28 +115,41 @@ const workProblem = (status) => {
   ].filter(Boolean).join(' ');
 };
 
-// `leading` says what a candidate leads, if anything, and `works` whether that work is ready. If `isUnsure`,
-// any other candidate may lead.
-const showCandidates = ({ identity, candidates = [] }, leading, works, isUnsure) => {
-  const sorted = [...candidates].sort((a, b) => order.compare(a.identity, b.identity));
-  const rows = sorted.map((one) => {
-    const role = leading(one.identity);
+// The candidate that leads an election. Names need not be unique.
+const leaderAmong = (candidates, { leader, leaderId, role }) => {
+  if (!leader) return undefined;
+  if (role === 'leader') return candidates.find((one) => one.isOwn);
+  if (leaderId) return candidates.find((one) => one.id === leaderId);
+  const named = candidates.filter((one) => !one.isOwn && one.identity === leader.identity);
+  const there = named.filter((one) => !one.address || one.address === leader.address);
+  return there.find((one) => !one.silentMs) ?? there[0];
+};
+
+// `describe` says what a candidate does as the leader of these elections. If `isUnsure`, any other candidate may lead.
+const showCandidates = ({ candidates = [] }, elections, describe, isUnsure) => {
+  const leaders = elections.map((election) => leaderAmong(candidates, election));
+  // A crashed process stays listed for a while next to its successor at the same address.
+  const isReplaced = (one) => one.address && !one.isOwn && !leaders.includes(one) && candidates.some((other) => (
+    other.address === one.address && other.identity === one.identity && one.silentMs && !other.silentMs
+  ));
+  const sorted = candidates.filter((one) => !isReplaced(one)).sort((a, b) => order.compare(a.identity, b.identity));
+  fill('candidates', sorted.map((one) => {
+    const led = elections.filter((_, index) => leaders[index] === one);
+    const role = led.length ? describe(led) : '';
+    const silence = !role && !one.isOwn && one.silentMs && `silent for ${seconds(one.silentMs)}`;
     const obstacle = role ? `${role}, but ${one.unable}` : `cannot lead: ${one.unable}`;
     const revision = one.revision && describeRevision(one.revision);
-    const otherwise = isUnsure && one.identity !== identity ? 'unknown' : 'standby';
-    const text = [one.unable ? obstacle : role || otherwise, revision].filter(Boolean).join('; ');
-    const isBad = one.unable || one.revision?.standing === 'failed' || (role && !works(one.identity));
+    const otherwise = isUnsure && !one.isOwn ? 'unknown' : 'standby';
+    const text = [silence || (one.unable ? obstacle : role || otherwise), revision].filter(Boolean).join('; ');
+    const isBad = silence || one.unable || one.revision?.standing === 'failed' || !led.every(isHealthy);
     const usual = role ? 'good' : '';
     return [
-      [one.identity === identity ? `${identity} (this one)` : one.identity, 'name'],
+      [one.isOwn ? `${one.identity} (this one)` : one.identity, 'name'],
       [text, isBad ? 'bad' : usual],
       one.address ?? '',
       String(one.priority),
     ];
-  });
-
-  // A crashed process stays listed for a while next to its restarted namesake, which would look like two leaders.
-  fill('candidates', [...new Map(rows.map((row) => [JSON.stringify(row), row])).values()]);
+  }));
 };
 
 // Plain words for an event with its reason, or for an event alone.
@@ -193,16 +176,20 @@ const detail = ({ event, reason, term, leader }) => {
 const showOne = (status) => {
   const { leader, leaderUnknown, voter: voters } = status;
   const reserved = voters.some((voter) => voter.reserved);
-  const withoutLeader = leaderUnknown || reserved ? 'The leader is unknown' : 'Nobody leads';
-  headline(leader ? `${called(leader)} leads` : withoutLeader, status.election);
-  put(find('candidate'), `seen from ${status.identity} (${status.role})`);
-  put(find('problem'), lackOfQuorum(status) || (reserved && RESERVED) || (leaderUnknown && HIDDEN_LEADER) || workProblem(status));
+  const otherwise = leaderUnknown || reserved ? 'The leader is unknown' : 'Nobody leads';
+  const doing = status.notRenewedMs ? notRenewed(status) : 'leads';
+  headline(leader ? `${called(leader)} ${doing}` : otherwise, status.election, !leader || status.notRenewedMs);
+  put(find('candidate'), `seen from ${status.identity}${status.outdated ? '' : ` (${status.role})`}`);
+  const whyNoLeader = (reserved && RESERVED) || (!leader && lackOfVotes(status)) || (leaderUnknown && HIDDEN_LEADER);
+  put(find('problem'), status.outdated || lackOfQuorum(status) || whyNoLeader || workProblem(status));
   showPause(status.pause);
   const left = status.leaseRemainingMs;
   const silent = voters.filter((voter) => !voter.reachable && !voter.holdsLeader).length;
+  const since = status.history?.find((led) => led.term === leader?.term)?.from;
   list(leader ? [
+    ['Since', since && time(since)],
     ['Lease', `ends in ${(left / 1000).toFixed(1)} s unless it is renewed`],
-    ['Work', status.work],
+    ['Work', status.notRenewedMs ? null : status.work],
     ['Held by', `${voters.filter((voter) => voter.holdsLeader).length} of ${voters.length} voters${silent ? `, ${silent} unknown` : ''}`],
     ['Term', leader.term],
     ['Address', leader.address],
@@ -210,8 +197,11 @@ const showOne = (status) => {
     ['Node', leader.node],
   ] : []);
   find('lease').hidden = !leader;
+  // Any value below `low` takes the colour of a warning.
+  find('lease').low = status.notRenewedMs ? 0.99 : 0;
   find('lease').value = left / status.ttlMs;
-  showCandidates(status, (identity) => (identity === leader?.identity ? 'leads' : ''), () => isWorking(status), leaderUnknown);
+  find('elections').hidden = true;
+  showCandidates(status, [status], () => doing, leaderUnknown);
   fill('voters', voters.map((voter) => [
     [voter.name, 'name'],
     holder(voter, status),
@@ -221,7 +211,7 @@ const showOne = (status) => {
   fill('history', [...status.history ?? []].reverse().map((led) => [
     [whole(led), 'name'],
     time(led.from),
-    end(led, leader),
+    end(led, status),
     [whyEnded(led), 'name'],
     String(led.term),
   ]));
@@ -241,34 +231,41 @@ const showSet = (status) => {
   const isUnknown = (one) => one.leaderUnknown || (one.reserved && !one.leader);
   const unknown = elections.filter(isUnknown).length;
   const without = elections.filter((one) => !one.leader && !isUnknown(one) && one.phase !== 'paused').length;
+  const late = elections.filter((one) => one.notRenewedMs).length;
   const others = paused ? `Paused: ${paused} of ${elections.length}` : 'Every election has a leader';
   const lacking = [
     without && `Without a leader: ${without} of ${elections.length}`,
     unknown && `Leader unknown: ${unknown} of ${elections.length}`,
+    late && `Not renewed: ${late} of ${elections.length}`,
   ].filter(Boolean).join('. ');
-  headline(lacking || others, 'Quorate');
-  put(find('candidate'), `seen from ${identity} (leads ${led} of ${elections.length})`);
+  headline(status.outdated ? 'The leaders are unknown' : lacking || others, 'Quorate', status.outdated || lacking);
+  put(find('candidate'), `seen from ${identity}${status.outdated ? '' : ` (leads ${led} of ${elections.length})`}`);
   const unready = elections.filter((election) => !isWorking(election));
   const problem = unready.length ? `Work that is not ready: ${unready.length} of ${elections.length}` : '';
   const reserved = elections.some((election) => election.reserved);
-  put(find('problem'), (reserved && RESERVED) || (unknown ? HIDDEN_LEADER : problem));
+  const whyNoLeader = (reserved && RESERVED) || (without && lackOfVotes(status)) || (unknown && HIDDEN_LEADER);
+  put(find('problem'), status.outdated || lackOfQuorum(status) || whyNoLeader || problem);
   // Clear the single-election view, which an earlier process at this address may have filled.
   list([]);
+  showPause(null);
   find('lease').hidden = true;
   ['voters', 'history', 'changes'].forEach((id) => fill(id, []));
-  showCandidates(status, (name) => {
-    const share = elections.filter((election) => election.leader?.identity === name).length;
-    return share ? `leads ${share} of ${elections.length}` : '';
-  }, (name) => !unready.some((election) => election.leader?.identity === name), unknown > 0);
-  const wanted = find('filter').value.toLowerCase();
-  const leaderText = (one) => (isWorking(one) ? whole(one.leader) : `${whole(one.leader)}, work ${one.work}`);
+  showCandidates(status, elections, (share) => {
+    const overdue = share.find((one) => one.notRenewedMs);
+    return `leads ${share.length} of ${elections.length}${overdue ? `, but ${notRenewed(overdue)}` : ''}`;
+  }, unknown > 0);
+  const wanted = find('filter').value.trim().toLowerCase();
+  const leaderText = (one) => {
+    if (one.notRenewedMs) return `${whole(one.leader)} ${notRenewed(one)}`;
+    return isWorking(one) ? whole(one.leader) : `${whole(one.leader)}, work ${one.work}`;
+  };
   const noLeaderText = (one) => (isUnknown(one) ? 'unknown' : 'nobody');
   const texts = (one) => [one.election, one.leader ? leaderText(one) : noLeaderText(one), one.phase];
   const found = elections.filter((one) => texts(one).some((text) => text.toLowerCase().includes(wanted)));
   found.sort((a, b) => order.compare(a.election, b.election));
   fill('elections', found.slice(0, MAX_ROWS).map((one) => [
     [one.election, 'name', address(one.election)],
-    [texts(one)[1], one.leader && isWorking(one) ? 'name' : 'bad'],
+    [texts(one)[1], one.leader && isHealthy(one) ? 'name' : 'bad'],
     one.phase,
     String(one.leader?.term ?? ''),
   ]));
@@ -276,37 +273,11 @@ const showSet = (status) => {
   put(find('shown'), `${Math.min(found.length, MAX_ROWS)} of ${elections.length} are shown`);
 };
 
-let latest;
-const show = (status) => {
-  latest = status;
+const draw = (status) => {
   showChange(status.voterChange);
+  showVoterProblems(status);
   if (status.elections) showSet(status);
   else showOne(status);
   showTimeline(status);
 };
-find('filter').addEventListener('input', () => show(latest));
 
-let answered = new Date();
-const ask = async () => {
-  try {
-    const election = new URLSearchParams(location.search).get('election');
-    find('all').hidden = election === null;
-    const answer = await fetch(`status${election === null ? '' : address(election)}`, {
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    });
-    if (answer.ok) show(await answer.json());
-    else put(find('problem'), await answer.text());
-    answered = new Date();
-  } catch {
-    put(find('problem'), `No answer since ${answered.toLocaleTimeString()}: this page may be out of date`);
-    put(find('now'), answered.toLocaleTimeString());
-    hideCrowdedLabels();
-  }
-};
-
-const keepAsking = async () => {
-  if (!document.hidden) await ask();
-  setTimeout(keepAsking, INTERVAL_MS);
-};
-document.addEventListener('visibilitychange', () => document.hidden || ask());
-keepAsking();

@@ -7,7 +7,7 @@ const MAX_LANES_WITH_IDLE = 8;
 // An unknown duration is drawn as wide as this one.
 const UNKNOWN_MS = 5000;
 const TICK_SPACING_PX = 12;
-const GAP_LANES = { nobody: 'no leader', paused: 'paused', unknown: 'unknown' };
+const GAP_LANES = { nobody: 'no leader', paused: 'paused', either: 'paused or no leader', unknown: 'unknown' };
 const UNITS = [['d', 86_400_000], ['h', 3_600_000], ['min', 60_000]];
 
 const duration = (ms) => {
@@ -73,7 +73,9 @@ const drawLanes = (leaderships, candidates) => {
     name,
     kind: 'aside',
     cells: leaderships.flatMap(({ gap }, index) => (
-      gap?.kind === kind ? [{ column: gapColumn(index), text: duration(gap.ms), kind: `gap ${kind}` }] : []
+      (gap?.parts ?? []).filter((part) => part.kind === kind).map(({ ms }) => (
+        { column: gapColumn(index), text: duration(ms), kind: `gap ${kind}` }
+      ))
     )),
   })).filter(({ cells }) => cells.length);
 
@@ -156,12 +158,12 @@ const showTimeline = (status) => {
   const leaderships = leadershipsOf(status);
   find('timeline').hidden = leaderships.length === 0;
   find('chart').style.setProperty('--columns', leaderships.map(columnsOf).join(' '));
-  put(find('churn'), summarizeChurn(leaderships, status.now));
+  put(find('churn'), summarizeChurn(leaderships, status.outdated ? null : status.now));
 
   drawChanges(leaderships);
   drawLanes(leaderships, status.candidates ?? []);
   drawButtons(leaderships);
   drawTrack(find('ticks'), leaderships.flatMap(({ from }, index) => (from ? [{ column: barColumn(index), text: time(from) }] : [])));
-  put(find('now'), 'now');
+  put(find('now'), status.outdated ? time(status.now) : 'now');
   hideCrowdedLabels();
 };
