@@ -18,11 +18,11 @@ inhibit_rules:
   # Without a quorum nobody can lead or stand by.
   - source_matchers: [alertname = QuorateQuorumLost, severity = critical]
     target_matchers: [alertname =~ "Quorate(NoLeader|NoStandby|EpochReset)"]
-    equal: [cluster, job, namespace, quorate_dev_release, election]
+    equal: [cluster, job, namespace, kubernetes_namespace, k8s_namespace_name, quorate_dev_release, election]
   # A set or an agent loses the quorum for all its elections.
   - source_matchers: [alertname = QuorateQuorumLost, severity = critical, election_set != ""]
     target_matchers: [alertname = QuorateNoLeader]
-    equal: [cluster, job, namespace, quorate_dev_release, election_set]
+    equal: [cluster, job, namespace, kubernetes_namespace, k8s_namespace_name, quorate_dev_release, election_set]
   # Healthy standbys are not Ready under leader readiness (docs/kubernetes/readiness-and-traffic.md#alerts-about-unready-standbys).
   - source_matchers: [alertname = QuorateStandby, pod != ""]
     target_matchers: [alertname = KubePodNotReady]

@@ -111,3 +111,25 @@ tests:
       - expr: count(ALERTS{alertname="QuorateSplitBrain"})
         eval_time: 1m
         exp_samples: [{labels: '{}', value: 1}]
+
+  - name: a job with another name is reported, but not a CronJob's short run or injected pods
+    interval: 15s
+    input_series:
+      - {series: 'quorate_is_leader{job="workers", election="l", pod="a"}', values: 1x40}
+      - {series: 'quorate_set_size{job="agents", election="l", pod="a"}', values: 0x40}
+      - {series: 'quorate_is_leader{job="cron", election="report", pod="a"}', values: 1x4 stale}
+      - {series: 'quorate_is_leader{job="quorate-injected", election="m", pod="a"}', values: 1x40}
+    promql_expr_test:
+      - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="QuorateJobNotWatched", job="workers"}', value: 1}
+          - {labels: '{alertname="QuorateJobNotWatched", job="agents"}', value: 1}
+
+  - name: a second job is not reported, even while the scrapes of the right one fail
+    interval: 15s
+    input_series:
+      - {series: 'quorate_is_leader{job="workers", election="l", pod="a"}', values: 1x40}
+      - {series: 'up{job="quorate-sets", pod="a"}', values: 0x40}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: QuorateJobNotWatched}

@@ -114,6 +114,15 @@ fn rules_pass_prometheus_per_cluster_cases() {
 }
 
 #[test]
+fn rules_know_other_spellings_of_namespace_and_pod() {
+    let rules = rule_spec(&["--namespace=n", "--set=replicas=1"]);
+    let cases = fs::read_to_string(repo_root().join("tests/chart/alerts-spellings.yaml")).unwrap();
+    assert_cases(&cases, &rules);
+    let others = cases.replace("kubernetes_namespace", "k8s_namespace_name");
+    assert_cases(&others.replace("kubernetes_pod_name", "pod_name"), &rules);
+}
+
+#[test]
 fn rules_pass_central_store_cases() {
     assert_cases_in_file(
         "alerts-central-store.yaml",

@@ -221,6 +221,43 @@ fn quorum_loss_pages_once_and_recovery_warns() {
     assert_eq!(received_alerts("QuorateEpochReset", "/labels/severity"), ["warning".to_owned()].into());
 }
 
+/// Two elections of one name, each with its own voters, under each other spelling of the namespace.
+#[test]
+fn namesakes_stay_apart_under_other_namespace_labels() {
+    let mut voters = [Voters::warmed_up(1, TTL), Voters::warmed_up(1, TTL)];
+    let pods = voters.each_ref().map(|voters| Launch::new("orders-1", voters.urls(), TTL).start());
+    eventually("both lead", || pods.iter().all(Agent::leads));
+
+    let labels = ["kubernetes_namespace", "k8s_namespace_name"];
+    let jobs = labels.map(|label| {
+        let targets = pods.iter().zip(["production", "staging"]);
+        let targets = targets
+            .map(|(pod, space)| json!({"targets": [pod.address.to_string()], "labels": {label: space}}));
+        json!({"job_name": label, "static_configs": targets.collect::<Vec<_>>()})
+    });
+    let rules = rule_spec(&["--namespace=production", "--set=election=orders,timing.ttl=4s"]);
+    let monitoring = Monitoring::with_jobs(&rules, &json!(jobs));
+    eventually("each has its own churn", || monitoring.query("quorate:lease_churn").len() == 4);
+    std::thread::sleep(QUIET_PERIOD);
+    assert_eq!(monitoring.fired(), [""; 0]);
+
+    voters[0].servers[0].kill();
+    for label in labels {
+        let outage = format!(r#"ALERTS{{alertname="QuorateNoLeader",{label}="production"}}"#);
+        eventually(&outage, || !monitoring.query(&outage).is_empty());
+    }
+}
+
+#[test]
+fn plain_rules_name_the_job_that_they_do_not_watch() {
+    let voters = Voters::warmed_up(1, TTL);
+    let pod = Launch::new("orders-1", voters.urls(), TTL).start();
+    let jobs = json!([{"job_name": "workers", "static_configs": [{"targets": [pod.address.to_string()]}]}]);
+    let monitoring = Monitoring::with_jobs(&hosts::rules(), &jobs);
+    let alert = r#"ALERTS{alertname="QuorateJobNotWatched",job="workers"}"#;
+    eventually(alert, || !monitoring.query(alert).is_empty());
+}
+
 #[test]
 fn only_critical_quorum_alert_inhibits_alerts_of_same_elections() {
     let monitoring = Monitoring::start(&json!({"groups": []}));
@@ -232,6 +269,8 @@ fn only_critical_quorum_alert_inhibits_alerts_of_same_elections() {
         ("critical", json!({"election": "x", "election_set": "other"}), "active"),
         ("critical", json!({"job": "other"}), "active"),
         ("critical", json!({"quorate_dev_release": "other"}), "active"),
+        ("critical", json!({"kubernetes_namespace": "other"}), "active"),
+        ("critical", json!({"k8s_namespace_name": "other"}), "active"),
         ("warning", json!({}), "active"),
         ("info", json!({"election": "x", "election_set": "app"}), "active"),
     ];

@@ -949,6 +949,8 @@ removes an annotation that only a failed upgrade has set. */}}
   perCandidate           the grouping that merges the series of two jobs that scrape one candidate. The plain file merges nothing:
                          it selects by job, and hosts that each scrape `localhost` have the same `pod` and `instance`.
                          A collector in a sidecar scrapes `localhost`, too, and names its pod by `k8s_pod_name`
+  namespaceLabels        the labels that may name a namespace. Groups that select by `namespace` alone know only that one
+  podLabels, podName     the labels that may name a pod, and a Prometheus template that names it in a description
   cluster                `cluster, ` for the start of another list of labels; empty in the plain rule file
   alertScope             `scope`, for a join with ALERTS
   threshold, window      from the values, or the defaults; the window also as `seconds` and `windowInWords`
@@ -982,9 +984,15 @@ removes an annotation that only a failed upgrade has set. */}}
 - {name: EpochReset, threshold: 1, window: 30m}
 - {name: VoterChangeUnfinished}
 - {name: MetricsAbsent}
+- {name: JobNotWatched, about: jobs}
 - {name: VotersNearCapacity, about: capacity, threshold: 1}
 - {name: PodWithoutCandidate, about: injector}
 - {name: InjectorDown, about: injector}
+{{- end -}}
+
+{{/* The labels under which common scrape configurations store the namespace. */}}
+{{- define "quorate-sidecar.namespaceLabels" -}}
+namespace, kubernetes_namespace, k8s_namespace_name
 {{- end -}}
 
 {{/* Refuses values of alerts that would be ignored, or would never let an alert clear. */}}
@@ -1017,19 +1025,25 @@ removes an annotation that only a failed upgrade has set. */}}
 {{- $window := coalesce .own.window .alert.window "0s" -}}
 {{- $number := regexFind "[0-9]+" $window -}}
 {{- $unit := get (dict "s" "second" "m" "minute" "h" "hour") (trimPrefix $number $window) -}}
-{{- $scope := ternary "job, namespace" "cluster, namespace" .group.isPlain -}}
+{{- $hasSpellings := and .group.candidates (not .group.isInjected) | empty | not -}}
+{{- $namespaceLabels := ternary (include "quorate-sidecar.namespaceLabels" .) "namespace" $hasSpellings -}}
+{{- $podLabels := ternary "pod, k8s_pod_name, pod_name, kubernetes_pod_name" "pod, k8s_pod_name" $hasSpellings -}}
+{{- $namespaceName := ternary "or $labels.namespace $labels.kubernetes_namespace $labels.k8s_namespace_name" "$labels.namespace" $hasSpellings -}}
+{{- $scope := print (ternary "job, " "cluster, " .group.isPlain) $namespaceLabels -}}
 {{- $overridesCluster := and (not .group.isPlain) (hasKey $userLabels "cluster") -}}
 {{- $context := merge (dict
       "scope" $scope "by" (print $scope ", election")
-      "perCandidate" (ternary "without ()" (printf "by (%s, election, pod, k8s_pod_name, instance, kind, voter, reason)" $scope) .group.isPlain)
-      "cluster" (ternary "" "cluster, " .group.isPlain) "alertScope" (ternary "namespace" $scope $overridesCluster)
+      "perCandidate" (ternary "without ()" (printf "by (%s, election, %s, instance, kind, voter, reason)" $scope $podLabels) .group.isPlain)
+      "cluster" (ternary "" "cluster, " .group.isPlain) "alertScope" (ternary $namespaceLabels $scope $overridesCluster)
+      "namespaceLabels" $namespaceLabels "podLabels" $podLabels
+      "podName" (printf "{{ or $labels.%s }}" (replace ", " " $labels." $podLabels))
       "threshold" (default .alert.threshold .own.threshold)
       "window" $window "seconds" (div (include "quorate-sidecar.milliseconds" $window) 1000)
       "windowInWords" (printf "%s %s%s" $number $unit (eq $number "1" | ternary "" "s"))
       "failover" (eq $failover 60000 | ternary "1m" (printf "%dms" $failover)) "failoverSeconds" (div $failover 1000)
       "own" .own "userLabels" $userLabels
-      "election" "{{ $labels.namespace }}/{{ $labels.election }}"
-      "ofElection" "{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }}"
+      "election" (printf "{{ %s }}/{{ $labels.election }}" $namespaceName)
+      "ofElection" (printf "{{ with %s }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }}" $namespaceName)
     ) .group (default dict .group.selectors) -}}
 {{- $text := include (print "quorate-sidecar.rules." .alert.name) $context | trim -}}
 
@@ -1138,13 +1152,13 @@ removes an annotation that only a failed upgrade has set. */}}
 {{- define "quorate-sidecar.rules.CandidateInert" }}
 - alert: QuorateCandidateInert
   expr: |-
-    max by ({{ .scope }}, pod, election, reason) (quorate_inert{{ .pods }}) == 1
+    max by ({{ .scope }}, {{ .podLabels }}, election, reason) (quorate_inert{{ .pods }}) == 1
   for: 5m
   labels: {severity: warning}
   annotations:
     summary: A candidate cannot be elected.
     description: >-
-      {{`{{ $labels.pod }}`}} of {{ .election }} stays inert ({{`{{ $labels.reason }}`}}). If the
+      {{ .podName }} of {{ .election }} stays inert ({{`{{ $labels.reason }}`}}). If the
       others end, nobody takes over.
     runbook: docs/reference/alerts.md#quoratecandidateinert
 {{- end }}
@@ -1166,13 +1180,13 @@ removes an annotation that only a failed upgrade has set. */}}
 {{- define "quorate-sidecar.rules.GateFailing" }}
 - alert: QuorateGateFailing
   expr: |-
-    max by ({{ .scope }}, pod, election, gate) (quorate_gate_failing{{ .pods }}) == 1
+    max by ({{ .scope }}, {{ .podLabels }}, election, gate) (quorate_gate_failing{{ .pods }}) == 1
   for: 5m
   labels: {severity: warning}
   annotations:
     summary: The cluster does not show who leads.
     description: >-
-      {{`{{ $labels.pod }}`}} of {{ .election }} cannot write the Kubernetes object of its gate
+      {{ .podName }} of {{ .election }} cannot write the Kubernetes object of its gate
       {{`{{ $labels.gate }}`}}. Leadership does not depend on it, but routing by that object does.
     runbook: docs/reference/alerts.md#quorategatefailing
 {{- end }}
@@ -1284,14 +1298,14 @@ max {{ .perCandidate }} (
 {{- define "quorate-sidecar.rules.ClockTrip" }}
 - alert: QuorateClockTrip
   expr: |-
-    sum by ({{ .by }}, pod) (
+    sum by ({{ .by }}, {{ .podLabels }}) (
       {{- include "quorate-sidecar.eventsInWindow" (merge (dict "counter" "quorate_clock_trips_total" "time" "quorate_last_clock_trip_timestamp_seconds") .) | nindent 6 }}
     ) >= {{ .threshold }}
   labels: {severity: warning}
   annotations:
     summary: A leader gave up because its clocks could not be trusted.
     description: >-
-      Candidate {{`{{ $labels.pod }}`}} of {{ .election }} found that its clocks disagree or
+      Candidate {{ .podName }} of {{ .election }} found that its clocks disagree or
       stopped.
     runbook: docs/reference/alerts.md#quorateclocktrip
 {{- end }}
@@ -1395,6 +1409,7 @@ max {{ .perCandidate }} (
 
   name, labels           its name, and the labels of all its rules
   candidates, agents     whether it has the alerts about these
+  jobs                   whether it has the alert about the names of scrape jobs
   voters                 for the alerts about voters: their `selectors`, and the labels `by` which they fire
   capacity, injector     for the alerts about these: the number of pods that the voters carry, and the injector's selectors
   offByDefault           the alerts that it has only on request
@@ -1419,7 +1434,7 @@ max {{ .perCandidate }} (
 {{- $release := dict "name" (printf "quorate.%s" $election) "selectors" $own "namespace" .Release.Namespace "isPlain" false
       "candidates" true "agents" $isAgent "hasNamed" (not $isSet) "hasSets" $isSet "replicas" $replicas
       "offByDefault" (get (dict "0" (list "MetricsAbsent" "NoStandby") "1" (list "NoStandby")) $replicas)
-      "voters" (dict "selectors" (list $own) "by" (list "cluster" "namespace" "election")) -}}
+      "voters" (dict "selectors" (list $own) "by" (list "cluster" (include "quorate-sidecar.namespaceLabels" .) "election")) -}}
 {{- $groups := list $release -}}
 
 {{- $labels := dict "quorate_dev_release" .Release.Name -}}
@@ -1457,8 +1472,8 @@ max {{ .perCandidate }} (
 {{- define "quorate-sidecar.plainRuleGroups" -}}
 {{- $selectors := include "quorate-sidecar.seriesSelectors" (dict "matchers" `job=~"quorate(-sets)?"` "named" `job="quorate"`) | fromJson -}}
 {{- $candidates := dict "name" "quorate" "isPlain" true "selectors" $selectors
-      "candidates" true "agents" true "hasNamed" true "hasSets" true
-      "voters" (dict "selectors" (list $selectors) "by" (list "namespace")) -}}
+      "candidates" true "agents" true "jobs" true "hasNamed" true "hasSets" true
+      "voters" (dict "selectors" (list $selectors) "by" (list (include "quorate-sidecar.namespaceLabels" .))) -}}
 {{- $kubernetes := dict "name" "quorate-kubernetes" "isPlain" true "selectors" (dict "pods" `{job="quorate-injected"}`) "capacity" 200
       "injector" (dict "isReachable" true "isMonitored" true "pods" `{job="quorate-injector"}` "reports" `{job="quorate-injector"}`
         "deployment" `{deployment="quorate-injector"}`) -}}
@@ -1667,7 +1682,7 @@ max {{ .perCandidate }} (
 # The leader measures the time, because `for` would add up the short starts of different elections of a set.
 - alert: QuorateWorkNotReady
   expr: |-
-    max by ({{ .by }}, pod, state) (
+    max by ({{ .by }}, {{ .podLabels }}, state) (
         sgn(quorate_work_state{{ .podsWith }}state=~"starting|unready"} > 0)
       * ignoring (state) group_left ()
         quorate_work_not_ready_seconds{{ .joined }}
@@ -1676,7 +1691,7 @@ max {{ .perCandidate }} (
   annotations:
     summary: A candidate leads, but its work is not ready.
     description: >-
-      {{`{{ $labels.pod }}`}} leads {{ .election }}, but its work has been {{`{{ $labels.state }}`}}
+      {{ .podName }} leads {{ .election }}, but its work has been {{`{{ $labels.state }}`}}
       for {{`{{ $value | humanizeDuration }}`}}.
     runbook: docs/reference/alerts.md#quorateworknotready
 {{- end }}
@@ -1729,7 +1744,7 @@ sum by ({{ .by }}) (max {{ .perCandidate }} (
       quorate_is_leader{{ .named }} and ignoring (election, state) quorate_other_cluster_candidates{{ .joined }} > 0 or
       {{- end }}
       quorate_other_cluster_candidates{{ .pods }} > 0
-      or last_over_time(quorate:spans_clusters{{ .joined }}[6h]) and on (namespace, election) ALERTS{alertname="QuorateSplitBrain"}
+      or last_over_time(quorate:spans_clusters{{ .joined }}[6h]) and on ({{ .namespaceLabels }}, election) ALERTS{alertname="QuorateSplitBrain"}
     )
 {{- end }}
 # A handover between two scrapes shows two leaders. So the first part counts a leader only if it was scraped more than a
@@ -1743,7 +1758,7 @@ sum by ({{ .by }}) (max {{ .perCandidate }} (
       {{- include "quorate-sidecar.excessLeaders" . | nindent 6 }}
     ) unless {{ $spanning }}
     or
-    {{- include "quorate-sidecar.excessLeaders" (merge (dict "by" "namespace, election" "filter" (print " and " $spanning)) .) | nindent 4 }}
+    {{- include "quorate-sidecar.excessLeaders" (merge (dict "by" (print .namespaceLabels ", election") "filter" (print " and " $spanning)) .) | nindent 4 }}
     {{- else }}
     {{- include "quorate-sidecar.excessLeaders" . | nindent 4 }}
     {{- end }}
@@ -1756,7 +1771,7 @@ sum by ({{ .by }}) (max {{ .perCandidate }} (
     runbook: docs/reference/alerts.md#quoratesplitbrain
 {{- end }}
 
-{{/* The alert about candidates that do not respond to scrapes. _alert.tpl describes the context of these templates. */}}
+{{/* The alerts about candidates that do not respond to scrapes, or that no rule selects. _alert.tpl describes the context of these templates. */}}
 
 {{/* The services whose targets are all down, or in a crash loop. Takes `up`, a selector that is open for further matchers, the labels
 `by` that name a service, and a format `labelled` that gives these labels to a target. `share` may replace the average of `up`. */}}
@@ -1820,6 +1835,10 @@ or 0 * group by ({{ .by }}) (
     group without () (
       {{- include "quorate-sidecar.unresponsiveServices" (dict "up" (print $up ",") "by" "cluster, election" "labelled" "%s" "share" $share) | nindent 6 }}
     ) or on () absent({{ $metric }}{{ .pods }})
+    {{- /* A namesake whose namespace is under another label passes the selector above. */}}
+    {{- $here := printf "%s|" .namespace }}
+    or on () absent({{ $metric }}{{ .joinedWith }}kubernetes_namespace=~{{ quote $here }},k8s_namespace_name=~{{ quote $here }}})
+      unless on () {{ $metric }}{{ $local }}}
     {{- end }}
   for: 5m
   labels: {severity: critical{{ with .namespace }}, namespace: {{ quote . }}{{ end }}}
@@ -1835,6 +1854,24 @@ or 0 * group by ({{ .by }}) (
       {{- end }} responds to scrapes, or only briefly, as in a crash loop. The
       work may have stopped without any other alert.
     runbook: docs/reference/alerts.md#quoratemetricsabsent
+{{- end }}
+
+{{- define "quorate-sidecar.rules.JobNotWatched" }}
+# The other rules select by job. A target of the right job counts even while its scrapes fail. The job `quorate-injected`
+# belongs to the group `quorate-kubernetes`.
+- alert: QuorateJobNotWatched
+  expr: |-
+    group by (job) (
+      quorate_is_leader{job!~"quorate(-sets|-injected)?"} or quorate_set_size{job!~"quorate(-sets|-injected)?"}
+    ) unless on () up{{ .pods }}
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: The alerts do not watch the candidates.
+    description: >-
+      The job {{`{{ $labels.job }}`}} scrapes candidates, but these rules watch only the jobs quorate and quorate-sets.
+      Set its job_name to quorate.
+    runbook: docs/reference/alerts.md#quoratejobnotwatched
 {{- end }}
 
 {{/* Alerts about the voters, and about renewals. _alert.tpl describes the context of these templates. */}}

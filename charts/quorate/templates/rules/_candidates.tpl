@@ -76,13 +76,13 @@
 {{- define "quorate.rules.CandidateInert" }}
 - alert: QuorateCandidateInert
   expr: |-
-    max by ({{ .scope }}, pod, election, reason) (quorate_inert{{ .pods }}) == 1
+    max by ({{ .scope }}, {{ .podLabels }}, election, reason) (quorate_inert{{ .pods }}) == 1
   for: 5m
   labels: {severity: warning}
   annotations:
     summary: A candidate cannot be elected.
     description: >-
-      {{`{{ $labels.pod }}`}} of {{ .election }} stays inert ({{`{{ $labels.reason }}`}}). If the
+      {{ .podName }} of {{ .election }} stays inert ({{`{{ $labels.reason }}`}}). If the
       others end, nobody takes over.
     runbook: docs/reference/alerts.md#quoratecandidateinert
 {{- end }}
@@ -104,13 +104,13 @@
 {{- define "quorate.rules.GateFailing" }}
 - alert: QuorateGateFailing
   expr: |-
-    max by ({{ .scope }}, pod, election, gate) (quorate_gate_failing{{ .pods }}) == 1
+    max by ({{ .scope }}, {{ .podLabels }}, election, gate) (quorate_gate_failing{{ .pods }}) == 1
   for: 5m
   labels: {severity: warning}
   annotations:
     summary: The cluster does not show who leads.
     description: >-
-      {{`{{ $labels.pod }}`}} of {{ .election }} cannot write the Kubernetes object of its gate
+      {{ .podName }} of {{ .election }} cannot write the Kubernetes object of its gate
       {{`{{ $labels.gate }}`}}. Leadership does not depend on it, but routing by that object does.
     runbook: docs/reference/alerts.md#quorategatefailing
 {{- end }}

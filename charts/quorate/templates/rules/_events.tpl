@@ -34,14 +34,14 @@ max {{ .perCandidate }} (
 {{- define "quorate.rules.ClockTrip" }}
 - alert: QuorateClockTrip
   expr: |-
-    sum by ({{ .by }}, pod) (
+    sum by ({{ .by }}, {{ .podLabels }}) (
       {{- include "quorate.eventsInWindow" (merge (dict "counter" "quorate_clock_trips_total" "time" "quorate_last_clock_trip_timestamp_seconds") .) | nindent 6 }}
     ) >= {{ .threshold }}
   labels: {severity: warning}
   annotations:
     summary: A leader gave up because its clocks could not be trusted.
     description: >-
-      Candidate {{`{{ $labels.pod }}`}} of {{ .election }} found that its clocks disagree or
+      Candidate {{ .podName }} of {{ .election }} found that its clocks disagree or
       stopped.
     runbook: docs/reference/alerts.md#quorateclocktrip
 {{- end }}

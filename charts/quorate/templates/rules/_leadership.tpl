@@ -96,7 +96,7 @@
 # The leader measures the time, because `for` would add up the short starts of different elections of a set.
 - alert: QuorateWorkNotReady
   expr: |-
-    max by ({{ .by }}, pod, state) (
+    max by ({{ .by }}, {{ .podLabels }}, state) (
         sgn(quorate_work_state{{ .podsWith }}state=~"starting|unready"} > 0)
       * ignoring (state) group_left ()
         quorate_work_not_ready_seconds{{ .joined }}
@@ -105,7 +105,7 @@
   annotations:
     summary: A candidate leads, but its work is not ready.
     description: >-
-      {{`{{ $labels.pod }}`}} leads {{ .election }}, but its work has been {{`{{ $labels.state }}`}}
+      {{ .podName }} leads {{ .election }}, but its work has been {{`{{ $labels.state }}`}}
       for {{`{{ $value | humanizeDuration }}`}}.
     runbook: docs/reference/alerts.md#quorateworknotready
 {{- end }}
@@ -158,7 +158,7 @@ sum by ({{ .by }}) (max {{ .perCandidate }} (
       quorate_is_leader{{ .named }} and ignoring (election, state) quorate_other_cluster_candidates{{ .joined }} > 0 or
       {{- end }}
       quorate_other_cluster_candidates{{ .pods }} > 0
-      or last_over_time(quorate:spans_clusters{{ .joined }}[6h]) and on (namespace, election) ALERTS{alertname="QuorateSplitBrain"}
+      or last_over_time(quorate:spans_clusters{{ .joined }}[6h]) and on ({{ .namespaceLabels }}, election) ALERTS{alertname="QuorateSplitBrain"}
     )
 {{- end }}
 # A handover between two scrapes shows two leaders. So the first part counts a leader only if it was scraped more than a
@@ -172,7 +172,7 @@ sum by ({{ .by }}) (max {{ .perCandidate }} (
       {{- include "quorate.excessLeaders" . | nindent 6 }}
     ) unless {{ $spanning }}
     or
-    {{- include "quorate.excessLeaders" (merge (dict "by" "namespace, election" "filter" (print " and " $spanning)) .) | nindent 4 }}
+    {{- include "quorate.excessLeaders" (merge (dict "by" (print .namespaceLabels ", election") "filter" (print " and " $spanning)) .) | nindent 4 }}
     {{- else }}
     {{- include "quorate.excessLeaders" . | nindent 4 }}
     {{- end }}
