@@ -97,6 +97,8 @@ fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 9] {
     let Tenure { election, identity, term, from, to, ended_before, ended, by, nobody_led_ms, .. } = tenure;
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let leads = || leading.contains(term).then(|| "now".to_owned());
+    // A leader that started after its predecessor had stopped has not measured the gap.
+    let gap_between_rows = || format_elapsed(entry.previous_end.as_deref()?, from);
     let by = by.as_ref().map_or_else(String::new, |by| format!(" by {by}"));
     [
         election.clone(),
@@ -110,7 +112,7 @@ fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 9] {
         ),
         or_dash(to.as_deref().and_then(|to| format_elapsed(from, to))),
         or_dash(ended.as_ref().map(|ended| format!("{ended}{by}{}", exit_details(tenure)))),
-        or_dash(nobody_led_ms.map(format_gap)),
+        or_dash(nobody_led_ms.map(format_gap).or_else(gap_between_rows)),
         describe_churn(entry),
     ]
 }
@@ -184,5 +186,24 @@ mod tests {
         assert_eq!(row(&open, &[6, 7])[4..7], ["now", "-", "-"]);
         open.ended_before = Some("2026-01-02T04:04:06.500Z".to_owned());
         assert_eq!(row(&open, &[])[4..6], ["2026-01-02T04:04:06.500Z or earlier", "-"]);
+    }
+
+    #[test]
+    fn unmeasured_gap_comes_from_previous_row_of_same_election() {
+        let history: Vec<Tenure> = serde_json::from_str(
+            r#"[
+            {"election":"a","identity":"x","term":1,"from":"2026-01-02T03:00:00Z","to":"2026-01-02T03:00:10Z"},
+            {"election":"b","identity":"x","term":2,"from":"2026-01-02T03:00:11Z","to":"2026-01-02T03:00:15Z"},
+            {"election":"a","identity":"x","term":3,"from":"2026-01-02T03:00:22Z","to":"2026-01-02T03:00:30Z"},
+            {"election":"a","identity":"x","term":4,"from":"2026-01-02T03:00:31Z","nobodyLedMs":3.1},
+            {"election":"a","identity":"x","term":5,"from":"2026-01-02T03:01:00Z","to":"2026-01-02T03:01:10Z"},
+            {"election":"a","identity":"x","term":6,"from":"2026-01-02T03:01:09Z","to":"2026-01-02T03:01:20Z"},
+            {"election":"a","identity":"x","term":8,"from":"2026-01-02T03:02:00Z","expiredTerm":7}]"#,
+        )
+        .unwrap();
+        let entries = entries(&history);
+        let gaps: Vec<_> = entries.iter().map(|entry| row(entry, &[])[7].clone()).collect();
+        assert_eq!(gaps, ["-", "-", "12s", "3.1 ms", "-", "-", "-"]);
+        assert!(serde_json::to_value(&entries).unwrap()[2]["nobodyLedMs"].is_null());
     }
 }

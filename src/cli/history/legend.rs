@@ -17,7 +17,11 @@ const REASONS: [(&str, &str); 16] = [
     ("interrupted", "the job was stopped before it had finished"),
     ("failed", "the command, or its health check, probe, hook or promotion, failed"),
     ("unready", "the work was not ready for too long"),
-    ("expired", "the leader recorded no end; usually it crashed or was cut off, and its lease ran out"),
+    (
+        "expired",
+        "the leader recorded no end; usually it crashed or was cut off, and its lease ran out. \
+         The gap after it counts from its last renewal",
+    ),
     ("lapsed", "the leader stopped its work, because it or its client did not renew the lease in time"),
     ("lost", "the voters refused a renewal: a majority had lost its data, or had another leader"),
     (
@@ -28,7 +32,7 @@ const REASONS: [(&str, &str); 16] = [
 ];
 
 const CONTAINER_KILLED: &str = "lapsed (container killed): the leader's container was killed, or Quorate in it, \
-    for example for lack of memory";
+    for example for lack of memory. The gap after it counts from its last renewal";
 
 /// One line for each reason that occurs in `history`.
 pub(super) fn of(history: &[Tenure]) -> Vec<String> {

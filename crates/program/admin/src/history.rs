@@ -35,6 +35,9 @@ pub struct Entry<'a> {
     /// Whether the previous leader crashed, and has no entry.
     #[serde(skip)]
     pub follows_unlisted_crash: bool,
+    /// When the election's previous leadership ended, if that is known.
+    #[serde(skip)]
+    pub previous_end: Option<String>,
 }
 
 /// Classifies the leaderships of any number of elections, and keeps their order.
@@ -45,17 +48,19 @@ pub fn entries(tenures: &[Tenure]) -> Vec<Entry<'_>> {
     let mut found = BTreeMap::new();
     for history in sorted.chunk_by(|one, other| one.election == other.election) {
         let mut changes = classify(history).into_iter().peekable();
+        let mut last_end = None;
         for tenure in history {
             let follows_crash = changes.next_if(|change| change.term < tenure.term).is_some();
             let cause = changes.next_if(|change| change.term == tenure.term).map(|change| change.cause);
-            found.insert((&tenure.election, tenure.term), (cause, follows_crash));
+            let previous_end = std::mem::replace(&mut last_end, tenure.to.clone()).filter(|_| !follows_crash);
+            found.insert((&tenure.election, tenure.term), (cause, follows_crash, previous_end));
         }
     }
     let entries = tenures.iter().map(|tenure| {
-        let (cause, follows_unlisted_crash) =
+        let (cause, follows_unlisted_crash, previous_end) =
             found.remove(&(&tenure.election, tenure.term)).unwrap_or_default();
         let churn = u8::from(cause.is_some_and(Cause::is_churn)) + u8::from(follows_unlisted_crash);
-        Entry { tenure, churn, cause, follows_unlisted_crash }
+        Entry { tenure, churn, cause, follows_unlisted_crash, previous_end }
     });
     entries.collect()
 }
