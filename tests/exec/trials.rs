@@ -61,12 +61,34 @@ fn one_crash_fails_revision_and_verdict_outlives_pod() {
     });
     DocumentedOutput::on("kubernetes/rollouts.md", "failed")
         .assert_eventually_matches(|| status(&fixture, "table"));
+    let table = status(&fixture, "table");
+    assert!(table.contains("(exit code 3). No pod of it runs now") && !table.contains("--to"), "{table}");
     eventually("the old pod serves it", || old.status()["absentRevisions"] == absent);
 
     // Here only its files know the verdict.
     let elsewhere = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&elsewhere, "old", &[SHORT_MIN_READY], SLEEP_SCRIPT));
     wait_for_unready_reason(&pod(&elsewhere, "7c9d5b6f4-a", &options, SLEEP_SCRIPT).start(), VERDICT);
+}
+
+#[test]
+#[ignore = "slow"]
+fn status_names_switchover_that_ends_wait_after_cluster_is_set() {
+    for (readiness, waits) in [("leader", true), ("candidate", false)] {
+        let fixture = ExecFixture::new(LONG_TTL);
+        let launch = |name: &str, more: &[&str]| {
+            pod(&fixture, name, more, SLEEP_SCRIPT).environment("QUORATE_READINESS", readiness)
+        };
+        let _old = start_ready(launch("old", &[SHORT_MIN_READY]));
+        let _new = launch("new", &[SHORT_MIN_READY, "--cluster=east"]).start();
+        eventually("it is untried", || status(&fixture, "table").contains("revision new is untried"));
+        let table = status(&fixture, "table");
+        for advice in ["The rollout waits", "`quorate switchover --to new` ends the wait"] {
+            assert_eq!(table.contains(advice), waits, "{table}");
+        }
+        assert_eq!(switch_over(&fixture, "new", &[]).0, Some(0));
+        eventually("it is proven", || status(&fixture, "table").contains("revision new is proven"));
+    }
 }
 
 #[test]

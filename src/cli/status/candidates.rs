@@ -61,6 +61,6 @@ pub(super) fn revision_lines(
 
     // A failed revision without pods is only a warning, because it may have been rolled back.
     for revision in absent {
-        write_field("rollout", &format!("{}. No pod of it runs now", revision.message()), TextStyle::Warn);
+        write_field("rollout", &revision.absent_message(), TextStyle::Warn);
     }
 }

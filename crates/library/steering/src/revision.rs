@@ -54,6 +54,9 @@ pub struct RevisionStatus {
     /// The command that starts another trial, if the revision has failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retry: Option<String>,
+    /// The command that lets this untried revision lead, if its rollout waits for that.
+    #[serde(skip)]
+    awaited_switchover: Option<Box<str>>,
     /// The other unproven revisions that the candidate knows, with the standing to show if their pods are
     /// down.
     #[serde(skip)]
@@ -74,6 +77,7 @@ impl RevisionStatus {
             past_attempts: 0,
             cause: None,
             retry: None,
+            awaited_switchover: None,
             others: Vec::new(),
             is_fallback: false,
         }
@@ -105,6 +109,13 @@ impl RevisionStatus {
         absent.into_iter().cloned().collect()
     }
 
+    /// As [`Self::message`], for a revision without a candidate. Names no pod, because a rollback may have
+    /// deleted it.
+    #[must_use]
+    pub fn absent_message(&self) -> String {
+        format!("{}. No pod of it runs now", Self { retry: None, ..self.clone() }.message())
+    }
+
     /// A sentence for operators that explains the revision's standing.
     #[must_use]
     pub fn message(&self) -> String {
@@ -115,11 +126,20 @@ impl RevisionStatus {
             past_attempts: attempts,
             cause,
             retry,
+            awaited_switchover,
             others: _,
             is_fallback: _,
         } = self;
 
-        let retry = retry.as_deref().unwrap_or_default();
+        let retry = retry
+            .as_ref()
+            .map_or_else(String::new, |retry| format!(". `{retry}` tries it again. That pod's log says why"));
+        let wait = awaited_switchover.as_ref().map_or_else(String::new, |switchover| {
+            format!(
+                ". The rollout waits, because only a leader is Ready. If the leader is an old pod of this \
+                 Deployment, as after a change of `cluster`, `{switchover}` ends the wait"
+            )
+        });
         let advice = match cause {
             Some(FailureCause::Timeout { .. }) => "; if the work only starts slowly, raise --trial-timeout",
             None => "; a pause, an eviction or a lost lease may also have cut the trial short",
@@ -141,13 +161,12 @@ impl RevisionStatus {
                 format!("revision {name} is not proven after {tries}{cause}, and waits for a trial")
             }
             RevisionStanding::Failed => format!(
-                "revision {name} has failed: its work did not stay ready in {tries}{cause}. \
-                 `{retry}` tries it again. That pod's log says why{advice}"
+                "revision {name} has failed: its work did not stay ready in {tries}{cause}{retry}{advice}"
             ),
             RevisionStanding::Untried => format!(
                 "revision {name} is untried: its work has not run yet. There is no trial during a pause, while this \
                  candidate cannot campaign, or if the leader has a higher priority or is not known to belong to this \
-                 workload (docs/reference/rollouts.md#rollouts-that-a-trial-does-not-protect)"
+                 workload (docs/reference/rollouts.md#rollouts-that-a-trial-does-not-protect){wait}"
             ),
         }
     }
@@ -175,6 +194,9 @@ pub(crate) struct RevisionNote {
     /// The candidate has several elections, so a switchover has to name one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_set: bool,
+    /// The revision is untried, and Kubernetes keeps the old leader until one of its pods leads.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) stalls_rollout: bool,
     /// How long the work of this revision took to get ready at its last start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) start_s: Option<u64>,
@@ -211,6 +233,7 @@ impl RevisionNote {
         let id = Digest::of(name);
         let report = self.reports.get(id);
         let election = if self.has_set { " --election NAME" } else { "" };
+        let switchover = || format!("quorate switchover --to {}{election}", printable(pod));
         let attempts = self.ledger.get(id).attempts.saturating_add(report.map_or(0, |report| report.retries));
         let cause = report.and_then(|report| report.cause);
 
@@ -229,8 +252,8 @@ impl RevisionNote {
             attempts,
             past_attempts: attempts.saturating_sub(not_begun),
             cause,
-            retry: (standing == RevisionStanding::Failed)
-                .then(|| format!("quorate switchover --to {}{election}", printable(pod))),
+            awaited_switchover: (self.stalls_rollout && name == self.name).then(|| switchover().into()),
+            retry: (standing == RevisionStanding::Failed).then(switchover),
             others: Vec::new(),
             is_fallback: false,
         }

@@ -46,6 +46,11 @@ impl PodOwner {
         }
     }
 
+    /// Whether Kubernetes keeps the old leader until a new pod leads.
+    pub(super) fn keeps_old_leader(&self) -> bool {
+        self.needs_trial && self.is_deployment
+    }
+
     fn is_in_other_cluster(&self, candidate: &CandidateStatus) -> bool {
         self.cluster_mark
             .as_ref()
@@ -70,8 +75,7 @@ impl PodOwner {
     ) -> Option<&'a RevisionNote> {
         let note = self.revision_of(candidate)?;
         let pods = others.iter().filter_map(|one| self.revision_of(one)).filter(|one| one.name == note.name);
-        let is_kept = self.needs_trial && self.is_deployment;
-        (is_kept && note.id() != self.revision && pods.count() == 1).then_some(note)
+        (self.keeps_old_leader() && note.id() != self.revision && pods.count() == 1).then_some(note)
     }
 }
 

@@ -135,6 +135,7 @@ impl Trials {
             awaits_trial: self.own_trial.is_awaited(),
             peer_awaits_trial: self.peer_awaits_trial,
             has_set: self.revision.has_set,
+            stalls_rollout: self.standing == RevisionStanding::Untried && self.pod_owner.keeps_old_leader(),
             start_s: self.timeouts.own_start_s(),
             min_ready_s: self.revision.min_ready.as_secs(),
             ledger: self.ledger.clone(),
