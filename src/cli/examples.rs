@@ -3,6 +3,8 @@
 #![expect(clippy::panic, reason = "a test says why it failed by panicking")]
 
 use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
 
 use clap::{CommandFactory, Parser};
 
@@ -83,35 +85,73 @@ fn every_command_has_valid_help_examples() {
     }
 }
 
+/// The Markdown files at or below `path`, except those about the design.
+fn manual_pages(path: &Path) -> Vec<PathBuf> {
+    if let Ok(entries) = fs::read_dir(path) {
+        let paths = entries.flatten().map(|entry| entry.path());
+        return paths.filter(|path| !path.ends_with("design")).flat_map(|path| manual_pages(&path)).collect();
+    }
+    path.extension().filter(|end| *end == "md").map(|_| path.to_owned()).into_iter().collect()
+}
+
+/// The lines of a page's shell blocks, and the code that follows the word "run" in its text.
+fn instructions(page: &str) -> Vec<String> {
+    let blocks = page.split("```").skip(1).step_by(2).filter_map(|block| block.strip_prefix("sh\n"));
+    let text = page.split_whitespace().collect::<Vec<_>>().join(" ").replace("Run `", "run `");
+    let inline = text.split(" run `").skip(1).filter_map(|rest| rest.split('`').next());
+    blocks.flat_map(lines).chain(inline.map(str::to_owned)).collect()
+}
+
+/// The words of each command in a line of shell. Text in quotes stays in one word.
+fn shell_commands(line: &str) -> Vec<Vec<String>> {
+    let mut is_quoted = false;
+    let commands = line.split(" # ").next().unwrap_or_default().split(|letter| {
+        is_quoted ^= matches!(letter, '"' | '\'');
+        !is_quoted && matches!(letter, '|' | ';' | '&' | '(' | ')')
+    });
+    let words = |command: &str| {
+        let mut is_quoted = false;
+        let words = command.split(|letter| {
+            is_quoted ^= matches!(letter, '"' | '\'');
+            !is_quoted && letter == ' '
+        });
+        let words = words.filter(|word| !word.is_empty());
+        let words = words.take_while(|word| !word.trim_start_matches('2').starts_with(['>', '<', '#']));
+        words.map(|word| word.replace(['"', '\''], "")).collect::<Vec<_>>()
+    };
+    commands.map(words).collect()
+}
+
+/// The call of `quorate` in a command, which may stand behind `kubectl exec`, the times of a crontab and the like.
+fn quorate_call(words: &[String]) -> Option<&[String]> {
+    const BEFORE_PROGRAM: [&str; 6] = ["--", "*", "do", "if", "sudo", "worker"];
+    let start = words.iter().position(|word| word == "quorate" || word.ends_with("/quorate"));
+    let in_pod = words.iter().position(|word| word == "/opt/quorate/quorate");
+    let (before, call) = words.split_at(in_pod.or(start)?);
+    let is_program = before.last().is_none_or(|word| BEFORE_PROGRAM.contains(&word.as_str()));
+    (is_program && call.len() > 1).then_some(call)
+}
+
 #[test]
 fn commands_in_manual_parse() {
-    for (page, text, at_least) in [
-        ("README.md", include_str!("../../README.md"), 1),
-        ("docs/start/quickstart.md", include_str!("../../docs/start/quickstart.md"), 4),
-        ("docs/reference/commands.md", include_str!("../../docs/reference/commands.md"), 1),
-        ("docs/reference/configuration.md", include_str!("../../docs/reference/configuration.md"), 0),
-        ("docs/hosts/workers.md", include_str!("../../docs/hosts/workers.md"), 2),
-        ("docs/hosts/cron.md", include_str!("../../docs/hosts/cron.md"), 2),
-        ("charts/quorate/README.md", include_str!("../../charts/quorate/README.md"), 1),
-        ("docs/hosts/systemd.md", include_str!("../../docs/hosts/systemd.md"), 2),
-        ("docs/kubernetes/install.md", include_str!("../../docs/kubernetes/install.md"), 3),
-        ("docs/reference/limits.md", include_str!("../../docs/reference/limits.md"), 1),
-        ("docs/hosts/shards.md", include_str!("../../docs/hosts/shards.md"), 1),
-        (
-            "docs/operate/pause-and-switchover.md",
-            include_str!("../../docs/operate/pause-and-switchover.md"),
-            4,
-        ),
-    ] {
-        let blocks = text.split("```").skip(1).step_by(2).filter_map(|block| block.strip_prefix("sh\n"));
-        let commands: Vec<String> = blocks.flat_map(lines).collect();
-        let ours: Vec<&str> = commands.iter().filter_map(|line| quorate_command(line)).collect();
-        assert!(ours.len() >= at_least, "{page}: {ours:?}");
-
-        for line in ours {
-            assert_parses(page, line);
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let mut parsed = 0;
+    let mut refused = Vec::new();
+    for page in ["README.md", "docs", "charts"].iter().flat_map(|path| manual_pages(&root.join(path))) {
+        let text = fs::read_to_string(&page).unwrap_or_else(|error| panic!("{}: {error}", page.display()));
+        let commands: Vec<_> = instructions(&text).iter().flat_map(|line| shell_commands(line)).collect();
+        for call in commands.iter().filter_map(|words| quorate_call(words)) {
+            match Arguments::try_parse_from(call) {
+                // The help is an error, too.
+                Err(error) if error.use_stderr() => {
+                    refused.push(format!("{}: {}\n{error}", page.display(), call.join(" ")));
+                }
+                _ => parsed += 1,
+            }
         }
     }
+    assert!(refused.is_empty(), "{}", refused.join("\n"));
+    assert!(parsed > 100, "{parsed}");
 }
 
 /// A line of a crontab cannot go on in the next one, and cron's `PATH` is short.
