@@ -1834,11 +1834,12 @@ or 0 * group by ({{ .by }}) (
     {{- $share := printf "(%s or %s)" (printf $shareBy $target $responses $samples) $underRuler }}
     group without () (
       {{- include "quorate-sidecar.unresponsiveServices" (dict "up" (print $up ",") "by" "cluster, election" "labelled" "%s" "share" $share) | nindent 6 }}
-    ) or on () absent({{ $metric }}{{ .pods }})
-    {{- /* A namesake whose namespace is under another label passes the selector above. */}}
+    )
+    {{- /* A namesake whose namespace is under another label passes the selector of the last line. */}}
     {{- $here := printf "%s|" .namespace }}
     or on () absent({{ $metric }}{{ .joinedWith }}kubernetes_namespace=~{{ quote $here }},k8s_namespace_name=~{{ quote $here }}})
       unless on () {{ $metric }}{{ $local }}}
+    or on () absent({{ $metric }}{{ .pods }})
     {{- end }}
   for: 5m
   labels: {severity: critical{{ with .namespace }}, namespace: {{ quote . }}{{ end }}}
