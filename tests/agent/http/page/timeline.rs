@@ -165,6 +165,8 @@ fn agent_has_a_timeline_for_a_campaign() {
     let campaign = json!({"name": "orders", "campaign": true, "waitMs": 50_000});
     client.take(&campaign).delete();
     let _lease = client.take(&campaign);
+    page.wait_for_text("Every election has a leader");
+    assert!(!page.text().contains("cannot vote"), "the overview blames healthy voters");
     open_election(&mut page, &agent, "orders");
     page.wait_for_text("the leader stopped cleanly, or resigned");
 }

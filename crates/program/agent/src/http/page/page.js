@@ -42,10 +42,11 @@ const holder = (voter, status) => {
 const state = (voter) => {
   if (voter.error) return [voter.error, 'bad'];
   if (!voter.reachable) return ['does not answer', 'bad'];
-  return voter.standing === 'member' ? 'can vote' : 'new or lost its data, cannot vote yet';
+  return voter.standing === 'joining' ? 'new or lost its data, cannot vote yet' : 'can vote';
 };
 
-const canVote = (voter) => voter.reachable && voter.standing === 'member';
+// An agent's overview knows no standing.
+const canVote = (voter) => voter.reachable && voter.standing !== 'joining';
 
 const showVoterProblems = ({ voter: voters = [] }) => {
   const troubled = voters.filter((voter) => voter.error || !canVote(voter));
