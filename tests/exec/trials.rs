@@ -83,7 +83,7 @@ fn status_names_switchover_that_ends_wait_after_cluster_is_set() {
         let _new = launch("new", &[SHORT_MIN_READY, "--cluster=east"]).start();
         eventually("it is untried", || status(&fixture, "table").contains("revision new is untried"));
         let table = status(&fixture, "table");
-        for advice in ["The rollout waits", "`quorate switchover --to new` ends the wait"] {
+        for advice in ["the rollout waits", "`quorate switchover --to new` ends the wait"] {
             assert_eq!(table.contains(advice), waits, "{table}");
         }
         assert_eq!(switch_over(&fixture, "new", &[]).0, Some(0));

@@ -136,8 +136,8 @@ impl RevisionStatus {
             .map_or_else(String::new, |retry| format!(". `{retry}` tries it again. That pod's log says why"));
         let wait = awaited_switchover.as_ref().map_or_else(String::new, |switchover| {
             format!(
-                ". The rollout waits, because only a leader is Ready. If the leader is an old pod of this \
-                 Deployment, as after a change of `cluster`, `{switchover}` ends the wait"
+                ". If the leader is an old pod of this Deployment, as after a change of `cluster`, the rollout \
+                 waits, because only a leader is Ready. Then `{switchover}` ends the wait"
             )
         });
         let advice = match cause {
