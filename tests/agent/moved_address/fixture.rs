@@ -27,7 +27,7 @@ pub enum Target {
 pub struct Fixture {
     pub candidates: Vec<Agent>,
     pub address: Forwarder,
-    /// The same address for a host whose cache keeps the former answer.
+    /// The address as seen by a host whose cache keeps the former answer.
     pub cached: Forwarder,
     pub old: LocalServer,
     pub new: LocalServer,

@@ -12,7 +12,7 @@ const SETTLED: std::time::Duration = SETTLING_TIME.saturating_add(TIME_TO_WIN);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Standby {
     OnTime,
-    /// Its cache keeps the former address for half a minute.
+    /// The host's cache keeps the former address for half a minute.
     Late,
 }
 

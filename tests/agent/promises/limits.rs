@@ -8,7 +8,7 @@ use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Agent, Launch, Voters, boot_time, count, eventually, is_held, send, since};
 use quorate_testkit::manual::DocumentedOutput;
 
-/// Its stop grace is 18 s, so a wait for the longest promise would be seen.
+/// The stop grace of this TTL is 18 s, so a wait for the longest promise would be seen.
 const LONG_TTL: Duration = Duration::from_mins(1);
 const LONGEST_PROMISE: Duration = Duration::from_secs(18);
 const KEEPING: &str = "keeping the lease, so that a worker can finish";

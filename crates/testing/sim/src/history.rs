@@ -97,7 +97,7 @@ pub struct Tenure {
     pub(crate) promised_until: Duration,
     /// The latest end that `/verify` or a yes of `quorate run` has promised.
     pub(crate) verified_until: Duration,
-    /// The same as the candidate counts it, with any margin. The release waits for that.
+    /// `verified_until` as the candidate counts it, with any margin. The release waits until then.
     pub(crate) kept_until: Duration,
     /// When the work has begun to stop.
     pub(crate) stopping_at: Duration,

@@ -41,7 +41,7 @@ enum Spread {
     AtOnce,
     Late,
     Flapping,
-    /// They have a second address, which stays.
+    /// Those hosts have a second address, which stays.
     Never,
 }
 
