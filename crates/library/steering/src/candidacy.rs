@@ -20,7 +20,7 @@ use quorate_proto::Moment;
 use quorate_proto::balance::MemberId;
 use quorate_redis::{Audience, Note};
 use quorate_runtime::admission::Admission;
-use quorate_runtime::{CandidateControl, ElectionEvent, SteeringHandle};
+use quorate_runtime::{CandidateControl, ElectionEvent, SteeringHandle, Succession};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::clusters::OtherClusterMonitor;
@@ -286,13 +286,22 @@ impl Steering {
             self.directory.is_election_set() && self.directory.declines_share_of_elections(now);
         let is_failing =
             self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.entries, now));
+        let led = self.local.candidate.leads;
         let has_changed = self.local.refresh(&self.entries, declines_share_of_elections, is_failing, now);
+        // Readers tell a crashed leader by a newer status that claims the lease, too.
+        let has_new_role = self.local.candidate.leads != led && self.has_rival();
+        self.pending_actions.must_notify_peers |= has_new_role && self.leads_after_expiry(now);
         if has_changed {
             let me = &self.local.candidate;
             tracing::debug!(election = %self.directory.candidate_info().election, unable = me.unable,
                 wants_back = me.wants_back, "steering: the status of this candidate has changed");
         }
-        self.refresh_work(requests, now) || has_changed
+        self.refresh_work(requests, now) || has_changed || has_new_role
+    }
+
+    fn leads_after_expiry(&self, now: Moment) -> bool {
+        let succession = |handle: &SteeringHandle| handle.succession_of(handle.term(now)?);
+        self.entries.iter().any(|entry| matches!(succession(&entry.handle), Some(Succession::Expired(_))))
     }
 
     /// Updates the published work and revision, unless a switchover is pending. Returns whether they changed.

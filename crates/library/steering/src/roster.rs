@@ -165,11 +165,13 @@ impl CandidateStatus {
         Note { name: self.id.clone(), text: String::new(), left: Duration::ZERO }
     }
 
-    /// The age of a status that voters keep for `left` more, if the next one is later than `grace`.
-    fn silence(&self, left: Duration, grace: Duration) -> Option<u64> {
+    /// The age of a status that voters keep for `left` more, if the next one is overdue. A leader that
+    /// `is_replaced` writes at once, unless it has crashed.
+    fn silence(&self, left: Duration, is_replaced: bool) -> Option<u64> {
         let kept = Duration::from_millis(self.kept_ms?);
         let age = kept.saturating_sub(left);
-        (age > kept / NOTE_TTL_INTERVALS + grace).then(|| whole_ms(age))
+        let next_write = if is_replaced { Duration::ZERO } else { kept / NOTE_TTL_INTERVALS };
+        (age > next_write + WRITE_GRACE).then(|| whole_ms(age))
     }
 
     fn read(note: &Note) -> Option<Self> {
@@ -211,11 +213,9 @@ impl Roster {
         let ends_of_leaders = known.iter().filter(|(one, _)| one.leads == Some(true)).map(|(_, ends)| *ends);
         let newest_leader = ends_of_leaders.reduce(Moment::latest);
         for (one, ends) in &mut known {
-            // A leader that was replaced without a word has most likely crashed.
             let is_replaced =
                 one.leads == Some(true) && newest_leader.is_some_and(|newest| ends.is_before(newest));
-            let grace = if is_replaced { Duration::ZERO } else { WRITE_GRACE };
-            one.silent_ms = one.silence(ends.observer_elapsed(now), grace);
+            one.silent_ms = one.silence(ends.observer_elapsed(now), is_replaced);
         }
         self.0 = known.into();
     }

@@ -32,6 +32,7 @@ mod renewals;
 mod resigning;
 mod restarts;
 mod rollouts;
+mod roster;
 mod sets;
 mod shedding;
 mod short_tries;
