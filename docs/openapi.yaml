@@ -564,7 +564,7 @@ components:
         leaderId: { type: string, description: "The leader's `id` in `candidates`, if another member of a set leads." }
         notRenewedMs:
           $ref: "#/components/schemas/Milliseconds"
-          description: For how long another leader has not been seen to renew. Present only after half of its TTL.
+          description: For how long another leader has not been seen to renew. Present only if it has not renewed for half of its TTL.
         work: { $ref: "#/components/schemas/Work" }
         voter: { type: array, items: { $ref: "#/components/schemas/Voter" } }
         voterChange: { $ref: "#/components/schemas/VoterChange" }
