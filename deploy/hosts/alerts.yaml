@@ -80,7 +80,7 @@ groups:
         annotations:
           summary: The programs behind the agents have stopped campaigning.
           description: >-
-            The agents of {{ $labels.namespace }}/{{ $labels.service }} are running, but no program has campaigned through them
+            The agents of {{ or $labels.namespace $labels.kubernetes_namespace $labels.k8s_namespace_name }}/{{ $labels.service }} are running, but no program has campaigned through them
             for a minute or longer.
           runbook: docs/reference/alerts.md#quorateprogramabsent
 
@@ -554,7 +554,7 @@ groups:
         annotations:
           summary: The candidates are down, in a crash loop, or not scraped.
           description: >-
-            No candidate of {{ $labels.namespace }}/{{ $labels.service }} responds to scrapes, or only briefly, as in a crash loop. The
+            No candidate of {{ or $labels.namespace $labels.kubernetes_namespace $labels.k8s_namespace_name }}/{{ $labels.service }} responds to scrapes, or only briefly, as in a crash loop. The
             work may have stopped without any other alert.
           runbook: docs/reference/alerts.md#quoratemetricsabsent
 

@@ -59,6 +59,12 @@ fn rules_pass_host_cases() {
     assert_cases(include_str!("alerts-hosts.yaml"), &rules());
 }
 
+#[test]
+fn rules_pass_host_cases_with_another_label_for_the_namespace() {
+    let cases = include_str!("alerts-hosts.yaml").replace("namespace=", "kubernetes_namespace=");
+    assert_cases(&cases.replace("namespace:", "kubernetes_namespace:"), &rules());
+}
+
 /// The page's job, with the addresses of these candidates and without its long interval.
 fn scrape_configs(hosts: &[Agent]) -> Value {
     let with_address = |text: String, host: &Agent| {

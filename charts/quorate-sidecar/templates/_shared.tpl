@@ -950,6 +950,7 @@ removes an annotation that only a failed upgrade has set. */}}
                          it selects by job, and hosts that each scrape `localhost` have the same `pod` and `instance`.
                          A collector in a sidecar scrapes `localhost`, too, and names its pod by `k8s_pod_name`
   namespaceLabels        the labels that may name a namespace. Groups that select by `namespace` alone know only that one
+  namespaceName          a Prometheus template that names it in a description
   podLabels, podName     the labels that may name a pod, and a Prometheus template that names it in a description
   cluster                `cluster, ` for the start of another list of labels; empty in the plain rule file
   alertScope             `scope`, for a join with ALERTS
@@ -1035,7 +1036,7 @@ namespace, kubernetes_namespace, k8s_namespace_name
       "scope" $scope "by" (print $scope ", election")
       "perCandidate" (ternary "without ()" (printf "by (%s, election, %s, instance, kind, voter, reason)" $scope $podLabels) .group.isPlain)
       "cluster" (ternary "" "cluster, " .group.isPlain) "alertScope" (ternary $namespaceLabels $scope $overridesCluster)
-      "namespaceLabels" $namespaceLabels "podLabels" $podLabels
+      "namespaceLabels" $namespaceLabels "namespaceName" (printf "{{ %s }}" $namespaceName) "podLabels" $podLabels
       "podName" (printf "{{ or $labels.%s }}" (replace ", " " $labels." $podLabels))
       "threshold" (default .alert.threshold .own.threshold)
       "window" $window "seconds" (div (include "quorate-sidecar.milliseconds" $window) 1000)
@@ -1673,7 +1674,7 @@ max {{ .perCandidate }} (
   annotations:
     summary: The programs behind the agents have stopped campaigning.
     description: >-
-      The agents of {{`{{ $labels.namespace }}`}}/{{ printf "{{ $labels.%s }}" $service }} are running, but no program has campaigned through them
+      The agents of {{ .namespaceName }}/{{ printf "{{ $labels.%s }}" $service }} are running, but no program has campaigned through them
       for a minute or longer.
     runbook: docs/reference/alerts.md#quorateprogramabsent
 {{- end }}
@@ -1714,10 +1715,16 @@ max {{ .perCandidate }} (
 {{/* The number of leaders for each value of the labels `by`, if there are too many. The optional `filter` narrows the candidates. */}}
 {{- define "quorate-sidecar.excessLeaders" -}}
 {{- $filter := default "" .filter -}}
+{{- /* A job that repeats `pod` under another label would count a leader twice. */ -}}
+{{- $open := "" }}{{ $close := "" -}}
+{{- if not (or .isPlain .isInjected) -}}
+  {{- $open = "label_replace(label_replace(" -}}
+  {{- $close = `, "pod_name", "", "pod", ".+"), "kubernetes_pod_name", "", "pod", ".+")` -}}
+{{- end -}}
 count by ({{ .by }}) (
-    max {{ .perCandidate }} (
+    max {{ .perCandidate }} ({{ $open }}
       timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .namedJoined }} == 1{{ $filter }}
-    )
+    {{ $close }})
   > on ({{ .by }}) group_left ()
     1 + max by ({{ .by }}) (
       timestamp(quorate_leader_tenure_seconds{{ .namedJoined }}) - quorate_leader_tenure_seconds{{ .namedJoined }}
@@ -1725,10 +1732,10 @@ count by ({{ .by }}) (
     )
 ) > 1
 or
-sum by ({{ .by }}) (max {{ .perCandidate }} (
+sum by ({{ .by }}) (max {{ .perCandidate }} ({{ $open }}
   min_over_time(quorate_set_led{{ .pods }}[3m])
     and quorate_set_led{{ .joined }} and quorate_set_led{{ .joined }} offset 3m{{ $filter }}
-)) > max by ({{ .by }}) (
+{{ $close }})) > max by ({{ .by }}) (
   quorate_set_size{{ .joined }} unless ignoring (election, kind) quorate_leases_held{{ $filter }}
 )
 {{- end }}
@@ -1847,7 +1854,7 @@ or 0 * group by ({{ .by }}) (
     summary: The candidates are down, in a crash loop, or not scraped.
     description: >-
       {{- if .isPlain }}
-      No candidate of {{`{{ $labels.namespace }}/{{ $labels.service }}`}}
+      No candidate of {{ .namespaceName }}/{{`{{ $labels.service }}`}}
       {{- else if .isInjected }}
       No pod of {{`{{ $labels.namespace }}/{{ $labels.workload }}`}}
       {{- else }}

@@ -87,7 +87,7 @@
   annotations:
     summary: The programs behind the agents have stopped campaigning.
     description: >-
-      The agents of {{`{{ $labels.namespace }}`}}/{{ printf "{{ $labels.%s }}" $service }} are running, but no program has campaigned through them
+      The agents of {{ .namespaceName }}/{{ printf "{{ $labels.%s }}" $service }} are running, but no program has campaigned through them
       for a minute or longer.
     runbook: docs/reference/alerts.md#quorateprogramabsent
 {{- end }}
@@ -128,10 +128,16 @@
 {{/* The number of leaders for each value of the labels `by`, if there are too many. The optional `filter` narrows the candidates. */}}
 {{- define "quorate.excessLeaders" -}}
 {{- $filter := default "" .filter -}}
+{{- /* A job that repeats `pod` under another label would count a leader twice. */ -}}
+{{- $open := "" }}{{ $close := "" -}}
+{{- if not (or .isPlain .isInjected) -}}
+  {{- $open = "label_replace(label_replace(" -}}
+  {{- $close = `, "pod_name", "", "pod", ".+"), "kubernetes_pod_name", "", "pod", ".+")` -}}
+{{- end -}}
 count by ({{ .by }}) (
-    max {{ .perCandidate }} (
+    max {{ .perCandidate }} ({{ $open }}
       timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .namedJoined }} == 1{{ $filter }}
-    )
+    {{ $close }})
   > on ({{ .by }}) group_left ()
     1 + max by ({{ .by }}) (
       timestamp(quorate_leader_tenure_seconds{{ .namedJoined }}) - quorate_leader_tenure_seconds{{ .namedJoined }}
@@ -139,10 +145,10 @@ count by ({{ .by }}) (
     )
 ) > 1
 or
-sum by ({{ .by }}) (max {{ .perCandidate }} (
+sum by ({{ .by }}) (max {{ .perCandidate }} ({{ $open }}
   min_over_time(quorate_set_led{{ .pods }}[3m])
     and quorate_set_led{{ .joined }} and quorate_set_led{{ .joined }} offset 3m{{ $filter }}
-)) > max by ({{ .by }}) (
+{{ $close }})) > max by ({{ .by }}) (
   quorate_set_size{{ .joined }} unless ignoring (election, kind) quorate_leases_held{{ $filter }}
 )
 {{- end }}
