@@ -1,21 +1,17 @@
-//! Lets `cargo test` cover the core and a short simulation. Their tests need the core with planted bugs,
-//! which no other crate may be compiled with, so a second cargo runs them (ADR 0010).
-#![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+//! A few simulations, which need no optimised build. `make test-proof` runs thousands.
 
-use std::process::Command;
+use std::ops::ControlFlow;
+use std::time::Duration;
+
+use quorate_proof::coverage::Reached;
+use quorate_proof::simulations::Simulations;
+
+/// For each number of voters.
+const SEEDS: u64 = 6;
 
 #[test]
-fn core_tests_and_short_simulation_pass() {
-    let status = Command::new(env!("CARGO"))
-        .args(["test", "--locked", "--no-fail-fast"])
-        .args(["--package=quorate-proto", "--package=quorate-proof"])
-        // These tests only compute, and others may run next to them.
-        .args(["--", "--test-threads=2", "--include-ignored"])
-        .current_dir(env!("CARGO_MANIFEST_DIR"))
-        .status()
-        .unwrap();
-    assert!(
-        status.success(),
-        "the failure is above; `cargo test -p quorate-proto -p quorate-proof ITS_NAME` runs one test again"
-    );
+fn invariants_hold_in_short_simulation_run() {
+    let simulations = Simulations::run(0..SEEDS, SEEDS, Duration::ZERO, |_| ControlFlow::Continue(()));
+    assert!(simulations.failures.is_empty(), "{:?}", simulations.failures);
+    assert!(simulations.coverage.iter().all(|size| size.count(Reached::Elected) > 0));
 }

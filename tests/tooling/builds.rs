@@ -34,10 +34,20 @@ fn plain_cargo_test_covers_all_product_crates() {
     let mut product = packages(&["--edges=no-dev"]);
     product.retain(|line| line.starts_with("quorate"));
     let default_members = packages(&["--depth=0"]);
-    // tests/protocol.rs covers the core.
+    let missing = &names(&product) - &names(&default_members);
+    assert!(missing.is_empty(), "add {missing:?} to `default-members` in Cargo.toml");
+}
+
+/// The demo's program shares the core with the tests, so its rules have switches. Nothing may be able to set one.
+#[test]
+fn program_cannot_plant_a_bug_in_the_core() {
+    let has_method = |mangled: &str| {
+        let mut grep = Command::new("grep");
+        grep.args(["--quiet", "--fixed-strings", mangled, env!("CARGO_BIN_EXE_quorate")]);
+        grep.status().unwrap().success()
+    };
     assert_eq!(
-        Vec::from_iter(&names(&product) - &names(&default_members)),
-        ["quorate-proto"],
-        "add any other crate to `default-members` in Cargo.toml"
+        ["8Mutation3has", "8Mutation3bug", "8Mutation12or_bug_named"].map(has_method),
+        [true, false, false]
     );
 }
