@@ -6,20 +6,10 @@ SHELL := /bin/bash
 
 # One bound for the whole suite, so that a hung test is an answer and not a wait.
 TEST_LIMIT ?= 30m
-# How often `make test-busy` and `make test-python-busy` run the tests.
-RUNS ?= 1
 # So many tests run at a time on a cluster, where a test has some ten pods.
 CLUSTER_THREADS ?= 3
 # The Kubernetes of the tests, if not the usual one: a version that conda-forge has, or `source` to build 1.36.
 KUBERNETES ?=
-# How many seeds `make simulate` takes of each size, and the one it replays: 177, or 5:177 for five voters.
-SEEDS ?= 5000
-SEED ?=
-# For `make simulate-runtime`: its first seed, if not a fresh one, and the only workload, such as `set`.
-FIRST_SEED ?=
-WORKLOAD ?=
-# The bugs that `make simulate-planted` plants: outputs of `git diff`.
-PATCHES ?= $(wildcard crates/testing/sim/planted/*.patch)
 # Not empty: `make spin` also runs its long searches. Or one row of proof/spin/cases.txt, with a trace.
 LONG ?=
 CASE ?=
@@ -31,7 +21,7 @@ PREFIX ?= /usr/local
 DESTDIR ?=
 # Part of a test's name; empty runs all.
 TESTS ?=
-# Not empty: a target also runs what only the full run has, such as other Pythons and all tests on a cluster.
+# Not empty: a target also runs the third tier, which only the full run has.
 FULL ?=
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
 PROFILE ?= release
@@ -44,8 +34,8 @@ SAY_IF_UNOPTIMISED = [ '$(PROFILE)' != dev ] || \
     printf 'This program is not optimised: it is for trying Quorate. For production, run make without PROFILE=dev.\n'
 
 # The stages of `.ci/run`, and those that `.ci/run --all` adds (tests/README.md).
-LANDING_STAGES = build lint deny test test-slow test-upgrades test-gates test-chart test-go test-python test-cluster test-sim
-FULL_STAGES = test-servers check-macos test-more test-release test-testbed test-proof simulate-runtime spin
+LANDING_STAGES = build lint deny test test-gates test-chart test-python test-slow test-go test-cluster test-sim
+FULL_STAGES = test-servers check-macos test-release test-proof spin
 
 CARGO_TEST = cargo test --locked
 # With `--package`, cargo would choose other features for the dependencies, and compile them again. This second package has nothing
@@ -55,11 +45,11 @@ SIM_TESTS = --package quorate-sim $(ONE_CRATE) --tests
 BOUNDED = scripts/bounded.sh $(TEST_LIMIT)
 # A shell's background job ignores SIGINT and SIGQUIT, and so would all processes of the tests.
 TEST_ENV = env --default-signal PATH="$$PATH:$(CURDIR)/.tools/nextest/bin"
-# The profiles are in .config/nextest.toml.
 NEXTEST = $(BOUNDED) $(TEST_ENV) cargo nextest run --locked
-TIER = --profile $(if $(FULL)$(TESTS),full,landing)
-UPGRADES = (binary(agent) & test(/^upgrade::/))
-BUSY = scripts/busy.sh '$(RUNS)'
+# For test programs that are not in the first tier: their ignored tests are those of the third.
+TIER = $(if $(FULL)$(TESTS),--run-ignored all)
+# For the tests of upgrades. Exit code 3 means that the repository's history is missing.
+BUILD_RELEASED = scripts/released.sh >/dev/null || [ $$? -eq 3 ]
 
 .PHONY: help
 help:
@@ -108,8 +98,8 @@ build: ## the program, not optimised: target/debug/quorate
 	$(BUILD)
 
 # A test that needs another server fails here, even on a machine that has it.
-test test-slow: export QUORATE_TEST_REDIS_62 = redis-6.2-is-only-for-the-full-run
-test test-slow: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-only-for-the-full-run
+test: export QUORATE_TEST_REDIS_62 = redis-6.2-is-not-for-the-first-tier
+test: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-not-for-the-first-tier
 
 .PHONY: test
 test: ## unit tests, the protocol's rules, a short simulation, and the commands on real Redis (TESTS=part_of_a_name)
@@ -120,7 +110,7 @@ test: ## unit tests, the protocol's rules, a short simulation, and the commands 
 	cargo build --locked --profile test --tests --examples
 	@scripts/dependencies.sh put
 	@if $(TEST_ENV) cargo nextest --version >/dev/null 2>&1; then \
-	    $(NEXTEST) --tests --status-level slow $(if $(TESTS),--profile landing --run-ignored all -- $(TESTS)); \
+	    $(NEXTEST) --tests --status-level slow -- $(TESTS); \
 	    else $(BOUNDED) $(TEST_ENV) $(CARGO_TEST) --tests --quiet --no-fail-fast; fi
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
 	@[ -n '$(TESTS)' ] || printf '\nAll tests of the first tier have passed.\n%s\n' \
@@ -129,10 +119,12 @@ test: ## unit tests, the protocol's rules, a short simulation, and the commands 
 # Named one by one, because `--all-targets` leaves out the tests that need a Kubernetes. With the examples, documentation asks for
 # the same dependencies as clippy does; else they would all be checked again.
 EVERYTHING := --locked --workspace --all-features --lib --examples
+NODE_MODULES = .tools/typescript/node_modules
+NODE_SOURCES = examples/leases/node/*.mjs tests/agent/example_client/*.mjs
 
 .PHONY: lint
-lint: ## formatting, clippy, both feature sets, documentation, scripts, and what may not be committed
-	@scripts/tools.sh rust lint
+lint: ## formatting, clippy, both feature sets, documentation, scripts, example clients, and what may not be committed
+	@scripts/tools.sh rust lint nodejs typescript jdk
 	cargo fmt --all --check
 	cargo clippy $(EVERYTHING) --bins --benches --test '*' -- -D warnings
 	RUSTDOCFLAGS='-D warnings' cargo doc $(EVERYTHING) --no-deps --quiet
@@ -141,12 +133,11 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, and what
 	luacheck --quiet crates/library/redis/lua
 	.tools/actionlint/bin/actionlint
 	scripts/check-tree.sh
-	@$(MAKE) --no-print-directory lint-clients
-
-.PHONY: fmt
-fmt: ## format the code
-	@scripts/tools.sh rust
-	cargo fmt --all
+	$(NODE_MODULES)/.bin/tsc --strict --allowJs --checkJs --noEmit --skipLibCheck --target es2022 --lib es2022 --module node16 \
+	    --typeRoots $(NODE_MODULES)/@types --types node $(NODE_SOURCES)
+	$(NODE_MODULES)/.bin/biome check --error-on-warnings --config-path examples/leases/lint $(NODE_SOURCES)
+	javac --release 17 -Xlint:all -Xdoclint:all/protected -Werror -d target/java \
+	    examples/leases/java/*.java tests/agent/example_client/*.java
 
 .PHONY: docs
 docs: doc ## the manual as a site with search, including the library's documentation: target/site
@@ -164,37 +155,24 @@ clean: ## remove what was built (not the servers in .tools)
 
 ##@ More tests (tests/README.md)
 
+TIER_3_TOOLS = systemd namespaces scripting neighbours resources registry balancer chart network browser mdbook nodejs jdk
+
 .PHONY: test-slow
-test-slow: ## the slower tests on this machine's redis-server, and the examples of the API
-	@scripts/tools.sh basics rust nextest
+test-slow: ## the ignored tests of the second tier, and the examples of the API (FULL=yes: also those of the third)
+	@scripts/tools.sh basics rust nextest servers helm $(if $(FULL),$(TIER_3_TOOLS))
 	$(CARGO_TEST) --no-run
-	$(NEXTEST) --profile landing --filterset 'not $(UPGRADES)' --run-ignored only --tests -- $(TESTS)
+	@# For the simulated server.
+	$(if $(FULL),$(CARGO_TEST) $(SIM_TESTS) --no-run)
+	@scripts/dependencies.sh put
+	$(if $(TESTS),,@$(BUILD_RELEASED))
+	CHAOS_SEED='$(CHAOS_SEED)' $(NEXTEST) --tests --run-ignored only $(if $(FULL),,--filterset "$$(scripts/tier-2.sh)") -- $(TESTS)
 	$(CARGO_TEST) --doc --quiet -- $(TESTS)
 
 .PHONY: test-sim
-test-sim: ## the real runtime and scripts under virtual time (FULL=yes: also the long runs)
+test-sim: ## the real runtime and scripts under virtual time (FULL=yes: also the long runs, and 500 fresh seeds)
 	@scripts/tools.sh rust nextest
-	$(NEXTEST) $(TIER) --run-ignored all --test-threads num-cpus $(SIM_TESTS) -- $(TESTS)
-
-MORE_TOOLS = systemd rust namespaces nextest servers scripting neighbours resources registry balancer chart network browser mdbook nodejs jdk
-# Else the tests of upgrades would compile them next to the others.
-BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
-
-.PHONY: test-upgrades
-test-upgrades: ## this version next to the last release
-	@scripts/tools.sh rust nextest servers helm
-	@$(BUILD_RELEASED)
-	$(NEXTEST) $(TIER) --run-ignored only --test agent -- $(or $(TESTS),upgrade::)
-
-.PHONY: test-more
-test-more: ## the Rust tests that take long, or need other servers, a browser or other languages
-	@scripts/tools.sh $(MORE_TOOLS)
-	$(CARGO_TEST) --no-run
-	@# For the simulated server.
-	$(CARGO_TEST) $(SIM_TESTS) --no-run
-	@scripts/dependencies.sh put
-	CHAOS_SEED='$(CHAOS_SEED)' $(NEXTEST) --profile landing --ignore-default-filter --filterset 'not default() - $(UPGRADES)' \
-	    --run-ignored only --tests -- $(TESTS)
+	$(NEXTEST) $(TIER) --test-threads num-cpus $(SIM_TESTS) -- $(TESTS)
+	$(if $(FULL),$(if $(TESTS),,cargo sim run "$$(date +%s)0000" 500))
 
 .PHONY: test-chart
 test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus (FULL=yes: also for pods of the last release)
@@ -202,18 +180,10 @@ test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus (F
 	$(CARGO_TEST) --test chart --no-run
 	$(if $(FULL),@$(BUILD_RELEASED))
 	@# Not by nextest: these tests share one validator of manifests, which is slow to start.
-	$(BOUNDED) $(CARGO_TEST) --test chart -- --test-threads=4 --include-ignored $(if $(FULL),,--skip in_full_run) $(TESTS)
-
-.PHONY: test-busy
-test-busy: ## the Rust tests of `test`, `test-slow`, `test-upgrades` and `test-more` next to four busy processes (RUNS=10, TESTS=part_of_a_name)
-	@scripts/tools.sh $(MORE_TOOLS)
-	$(CARGO_TEST) --no-run
-	$(CARGO_TEST) $(SIM_TESTS) --no-run
-	@$(BUILD_RELEASED)
-	$(BUSY) $(NEXTEST) --profile full --run-ignored all --tests -- $(TESTS)
+	$(BOUNDED) $(CARGO_TEST) --test chart -- --test-threads=4 $(if $(FULL),--include-ignored) $(TESTS)
 
 # The tests name three servers: these take their places.
-SERVER_TESTS = $(NEXTEST) --profile full --run-ignored all --test voter --
+SERVER_TESTS = $(NEXTEST) --run-ignored all --test voter --
 
 .PHONY: test-servers
 test-servers: ## what a voter does, on Redis 7.2, 7.4 and 8.8 and on Valkey 9.1, if there is a micromamba to install them
@@ -236,8 +206,6 @@ OLDEST = $(call python_with,python-39/packages,python-39/bin/python)
 NEWEST = $(call python_with,python-newest/packages,python-newest/bin/python)
 PYTEST = -m pytest --config-file python/pyproject.toml python/tests $(if $(TESTS),-k '$(TESTS)')
 NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_package_installs_from[source]'
-# A command that runs the tests.
-AROUND =
 TYPED_SCRIPTS = scripts/chart/library-schema.py scripts/notices.py scripts/rename-wheel.py bench/scale
 UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)/quorate-*.whl $(PACKAGE)
 
@@ -255,19 +223,15 @@ test-python: ## the Python package: types, style, tests with real servers and pa
 	    ../.tools/python-tests/python -m mypy --python-version 3.9 package
 	.tools/python-tests/bin/ruff check --config python/pyproject.toml --line-length 135 $(TYPED_SCRIPTS)
 	PYTHONPATH=.tools/python-tests .tools/python-tests/python -m mypy --strict --cache-dir target/mypy $(TYPED_SCRIPTS)
-	$(AROUND) $(BOUNDED) env $(PYTHON) $(PYTEST) $(if $(FULL),,$(NOT_FROM_SOURCE))
+	$(BOUNDED) env $(PYTHON) $(PYTEST) $(if $(FULL),,$(NOT_FROM_SOURCE))
 	@# The source makes the same wheel there.
 	[ -z '$(FULL)' ] || [ ! -e .tools/python-39 ] || $(BOUNDED) env $(OLDEST) $(PYTEST) $(NOT_FROM_SOURCE)
 	[ -z '$(FULL)' ] || [ ! -e .tools/python-newest ] || $(BOUNDED) env $(NEWEST) $(PYTEST) $(NOT_FROM_SOURCE)
 
-.PHONY: test-python-busy
-test-python-busy: AROUND = $(BUSY)
-test-python-busy: test-python ## the Python tests next to four busy processes (RUNS=10, TESTS=part_of_a_name)
-
 .PHONY: test-go
 test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, real agents and an API server (TESTS=PartOfAName)
 	@scripts/tools.sh rust redis apiserver
-	@$(MAKE) --no-print-directory released
+	@$(BUILD_RELEASED)
 	$(BUILD)
 	$(BOUNDED) scripts/go.sh test '$(TESTS)'
 
@@ -279,55 +243,15 @@ test-gates: ## the injector, a controller of kube-rs, and what the leader shows 
 	export CLUSTER=gates; trap 'scripts/cluster.sh down' EXIT; \
 	    trap 'scripts/cluster.sh logs "$${QUORATE_TEST_LOGS:-target/test-logs}"' ERR; scripts/cluster.sh up --control-plane; \
 	    KUBECONFIG=$$(scripts/cluster.sh kubeconfig) $(BOUNDED) \
-	    $(CARGO_TEST) --test kubernetes -- --include-ignored --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)
+	    $(CARGO_TEST) --test kubernetes -- --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)
 
-##@ Proofs and simulations
+##@ Proofs (`cargo proof help` and `cargo sim help` list the simulations)
 
 .PHONY: test-proof
 test-proof: ## thousands of simulations, exhaustive searches, and a planted bug for each safety rule
 	@scripts/tools.sh rust
 	$(BOUNDED) cargo test --locked --profile proof --package quorate-proof --lib --test '*' -- \
 	    --test-threads=2 $(TESTS)
-
-PROOF := cargo run --locked --profile proof --quiet --package quorate-proof --
-
-.PHONY: simulate
-simulate: ## simulated faults of every kind (SEEDS=5000 of each size), or one run again with a trace (SEED=5:177)
-	@scripts/tools.sh rust
-	$(PROOF) $(if $(SEED),replay '$(SEED)',simulate --seeds '$(SEEDS)')
-
-.PHONY: simulate-long
-simulate-long: ## … from a fresh seed until told to stop (Ctrl-C), with progress and sums
-	@scripts/tools.sh rust
-	$(PROOF) simulate --forever
-
-.PHONY: simulate-runtime
-simulate-runtime: SEEDS = 500
-simulate-runtime: ## the real runtime and scripts under faults, from fresh seeds (SEEDS=500), or one run with its debug log (SEED=7)
-	@scripts/tools.sh rust
-	cargo run --locked --profile simulation --quiet --package quorate-sim -- \
-	    $(if $(SEED),replay '$(SEED)',run "$(or $(FIRST_SEED),$$(date +%s)0000)" '$(SEEDS)' $(WORKLOAD))
-
-.PHONY: simulate-planted
-simulate-planted: SEEDS = 200
-simulate-planted: ## how many random runs find each planted bug (PATCHES=your.patch, SEEDS=200, WORKLOAD=election)
-	@scripts/tools.sh rust
-	scripts/simulate-planted.sh "$(or $(FIRST_SEED),$$(date +%s)0000)" '$(SEEDS)' '$(or $(WORKLOAD),election)' $(PATCHES)
-
-.PHONY: limits
-limits: ## simulated runs beyond the protocol's limits: what breaks there, and what holds
-	@scripts/tools.sh rust
-	$(PROOF) limits
-
-.PHONY: matrix
-matrix: ## each simulated fault alone, on plain Redlock and on Quorate
-	@scripts/tools.sh rust
-	$(PROOF) matrix
-
-.PHONY: exhaustive
-exhaustive: ## every order of events on three voters, and the rules without which a promise breaks
-	@scripts/tools.sh rust
-	$(PROOF) exhaustive
 
 .PHONY: spin
 spin: ## a second model of the protocol, searched by Spin with all rules and without each (LONG=yes, CASE=no-verification)
@@ -352,9 +276,7 @@ chaos: ## real candidates and servers, killed, stopped, cut off and slowed at ra
 # A cluster has a name; two of different names run side by side.
 CLUSTER ?= quorate
 # Never a cluster that the environment happens to name: nodes are drained.
-TEST_CLUSTER = $(NEXTEST) $(TIER) --run-ignored all --test-threads $(CLUSTER_THREADS) --test cluster -- $(SELECTED)
-# These run no Quorate.
-TESTBED_TESTS = lifecycle:: compared::kubernetes_alone
+TEST_CLUSTER = $(NEXTEST) $(TIER) --test-threads $(CLUSTER_THREADS) --test cluster -- $(TESTS)
 # No test of a landing needs the Prometheus operator.
 MONITORING = $(if $(FULL)$(TESTS),monitoring)
 CLUSTER_SH = CLUSTER='$(CLUSTER)' scripts/cluster.sh
@@ -368,14 +290,8 @@ cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-
 	@$(CLUSTER_SH) up
 
 .PHONY: test-cluster
-.PHONY: test-testbed
-test-cluster test-testbed: TEST_LIMIT = 75m
-test-cluster: SELECTED = $(or $(TESTS),$(addprefix --skip ,$(TESTBED_TESTS)))
-test-testbed: TIER = --profile full
-test-testbed: SELECTED = $(or $(TESTS),$(TESTBED_TESTS))
+test-cluster: TEST_LIMIT = 100m
 test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file; FULL=yes: all tests)
-test-testbed: ## what those tests rely on: the scripts of that cluster, and how Kubernetes behaves without Quorate
-test-cluster test-testbed:
 ifeq ($(origin KUBECONFIG),command line)
 	@scripts/tools.sh rust nextest chart $(MONITORING)
 	$(CARGO_TEST) --test cluster --no-run
@@ -392,18 +308,6 @@ cluster-down: ## end that cluster, leaving nothing behind
 	@$(CLUSTER_SH) down
 
 ##@ Other checks
-
-NODE_MODULES = .tools/typescript/node_modules
-NODE_SOURCES = examples/leases/node/*.mjs tests/agent/example_client/*.mjs
-
-.PHONY: lint-clients
-lint-clients: ## the part of `make lint` that checks the example clients for Node.js and Java
-	@scripts/tools.sh nodejs typescript jdk
-	$(NODE_MODULES)/.bin/tsc --strict --allowJs --checkJs --noEmit --skipLibCheck --target es2022 --lib es2022 --module node16 \
-	    --typeRoots $(NODE_MODULES)/@types --types node $(NODE_SOURCES)
-	$(NODE_MODULES)/.bin/biome check --error-on-warnings --config-path examples/leases/lint $(NODE_SOURCES)
-	javac --release 17 -Xlint:all -Xdoclint:all/protected -Werror -d target/java \
-	    examples/leases/java/*.java tests/agent/example_client/*.java
 
 .PHONY: deny
 deny: ## licences, duplicates and sources of everything that is built in
@@ -487,11 +391,6 @@ dist: ## everything that a release has: archive, Debian package, image, charts, 
 	scripts/alone.sh target/static/quorate
 	WHEELS='$(WHEELS)' scripts/dist.sh
 
-.PHONY: sbom
-sbom: ## the bill of materials of the program, as CycloneDX: target/quorate.cdx.json
-	@scripts/tools.sh rust sbom
-	scripts/sbom.sh target/quorate.cdx.json
-
 .PHONY: test-release
 test-release: PROFILE = dev
 test-release: ## the demo, `make install`, the files of `make dist`, and the packaged crates
@@ -554,11 +453,6 @@ tools: ## install what `.ci/run --all` needs, and only what is missing
 	@scripts/tools.sh rust static notices nextest chart servers scripting neighbours resources network browser newer spin \
 	    maturin python oldest newest images systemd nodes golang dpkg sbom mdbook nodejs jdk
 	@printf 'all there\n'
-
-# Exit code 3 means that the repository's history is missing.
-.PHONY: released
-released: ## compile the last release for the tests of upgrades
-	@scripts/released.sh >/dev/null || [ $$? -eq 3 ]
 
 .PHONY: clean-cache
 clean-cache: ## remove what is kept for all checkouts: compiled dependencies, servers, a Kubernetes

@@ -1,16 +1,18 @@
 #!/usr/bin/env bash
 # Plants bugs in a copy of the working tree, one at a time, and counts the random runs of a workload that find each.
 #
-# usage: scripts/simulate-planted.sh FIRST_SEED SEEDS WORKLOAD PATCH…
+# usage: scripts/simulate-planted.sh [PATCH…]
+#   PATCH   an output of `git diff`; by default, all in crates/testing/sim/planted
+# The variables SEEDS (200), FIRST_SEED (a fresh one) and WORKLOAD (election) choose the runs.
 # Exits with 1 if neither a seed nor a fixed scenario finds one of the bugs. The same seeds have to pass without a patch.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-first=$1
-seeds=$2
-workload=$3
-shift 3
-cargo run --locked --quiet --profile simulation --package quorate-sim -- run "$first" "$seeds" "$workload"
+first=${FIRST_SEED:-$(date +%s)0000}
+seeds=${SEEDS:-200}
+workload=${WORKLOAD:-election}
+[ $# -gt 0 ] || set -- crates/testing/sim/planted/*.patch
+cargo sim run "$first" "$seeds" "$workload"
 folder=$PWD/target/planted
 mkdir -p "$folder/tree"
 # Cargo could not tell the copy's crates from the real ones, so they get their own folder. The dependencies are the same.

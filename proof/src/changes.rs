@@ -62,7 +62,7 @@ impl fmt::Display for Changes {
             writeln!(f, "{:>14}  {}", self.coverage.count(what), what.words())?;
         }
         for (kind, seed, violation) in &self.failures {
-            writeln!(f, "{violation}\n    again, with a trace: make simulate SEED={kind:?}:{seed}")?;
+            writeln!(f, "{violation}\n    again, with a trace: cargo proof replay {kind:?}:{seed}")?;
         }
         Ok(())
     }

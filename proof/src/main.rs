@@ -1,4 +1,4 @@
-//! `quorate-proof` runs the proof. `make` has a target for each command.
+//! `quorate-proof` runs the proof. `cargo proof` builds and starts it.
 
 use std::ffi::OsStr;
 use std::io::{self, Write};
@@ -153,7 +153,7 @@ fn simulate(arguments: &Arguments) -> bool {
     println!("{}\n{}", sums.collect::<String>(), simulations.summary());
     for failure in &simulations.failures {
         println!(
-            "N = {}, seed {}: {}\n    again, with a trace: make simulate SEED={}:{}",
+            "N = {}, seed {}: {}\n    again, with a trace: cargo proof replay {}:{}",
             failure.voters, failure.seed, failure.violation, failure.voters, failure.seed
         );
     }

@@ -5,7 +5,7 @@ use quorate_proof::changes::Changes;
 use quorate_proof::coverage::Reached;
 use quorate_proto::{Bug, Mutation};
 
-/// Of each kind of change; `make simulate` takes more.
+/// Of each kind of change; `cargo proof simulate` takes more.
 const SEEDS: u64 = 20;
 
 #[test]

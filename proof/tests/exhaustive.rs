@@ -1,5 +1,5 @@
 //! Every order of events on three voters: where a rule is left out, the search finds how a promise breaks;
-//! with all rules it finds nothing. `make exhaustive` adds the searches with two losses of data.
+//! with all rules it finds nothing. `cargo proof exhaustive` adds the searches with two losses of data.
 
 use quorate_proof::search::{Bounds, Ttl, Variant, change, search};
 use quorate_proto::Mutation;

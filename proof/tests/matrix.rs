@@ -18,7 +18,7 @@ fn redlock_and_quorate_match_published_fault_matrix() {
     for (error, words) in faults() {
         let row = rows.iter().find(|row| row[0] == words);
         let row = row.unwrap_or_else(|| {
-            panic!("docs/design/verification.md has no row {words:?}: make matrix prints one")
+            panic!("docs/design/verification.md has no row {words:?}: cargo proof matrix prints one")
         });
         let number =
             |cell: usize| row[cell].replace(' ', "").parse::<u64>().unwrap_or_else(|_| panic!("{row:?}"));

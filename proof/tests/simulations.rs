@@ -10,7 +10,7 @@ use quorate_proof::simulation::{Outcome, Scenario, Simulation, Trace, WitnessRul
 use quorate_proof::simulations::{SIZES, Simulations};
 use quorate_proto::{Bug, CHECKS_INVARIANTS, Mutation, TrustServers};
 
-/// How long simulations go on; `make simulate` and `make simulate-long` take more.
+/// How long simulations go on; `cargo proof simulate` takes more.
 const LIMIT: Duration = Duration::from_mins(1);
 /// How many seeds of each size it takes to have exercised everything, whatever the machine.
 const MIN_SEEDS: u64 = 1100;
@@ -31,7 +31,7 @@ fn simulations_keep_invariants_and_reach_full_coverage() {
     println!("{}", simulations.summary());
     for (failure, seed) in simulations.failures.iter().map(|failure| (failure, failure.seed)) {
         println!(
-            "N = {}: {}\n    make simulate SEED={}:{seed}",
+            "N = {}: {}\n    cargo proof replay {}:{seed}",
             failure.voters, failure.violation, failure.voters
         );
     }

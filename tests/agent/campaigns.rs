@@ -103,7 +103,7 @@ fn deleted_lists(server: &LocalServer) -> usize {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn last_of_many_elections_obeys_switchover_priority_and_pause() {
     let servers = Voters::warmed_up(3, TTL);
     let [first, second, preferred] =
@@ -143,7 +143,7 @@ fn last_of_many_elections_obeys_switchover_priority_and_pause() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn campaigns_started_while_paused_batch_reads_and_wait() {
     let servers = Voters::warmed_up(3, TTL);
     command(&servers, 0, &["pause", "--all", "--for=1h"]).unwrap();
@@ -168,7 +168,7 @@ fn campaigns_started_while_paused_batch_reads_and_wait() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn campaigns_survive_shutdown_of_other_runtime_and_deregister_on_exit() {
     let servers = Voters::warmed_up(3, TTL);
     let program = Program::new("first", &servers);

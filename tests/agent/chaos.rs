@@ -195,7 +195,7 @@ fn run_chaos_for(whole: Duration, seed: u64) {
 }
 
 #[test]
-#[ignore = "needs network namespaces"]
+#[ignore = "tier 3: needs network namespaces"]
 fn single_leader_under_process_clock_and_network_faults() {
     let seconds = env_number("CHAOS_SECONDS").unwrap_or(DEFAULT_SECONDS);
     let replay = format!("replay with: make chaos CHAOS_SEED={} CHAOS_SECONDS={seconds}", seed());

@@ -82,7 +82,7 @@ fn debug_log_explains_missing_quorum() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn debug_log_explains_unexpired_lease_of_crashed_leader() {
     let (_voters, urls) = voters_with_password(TTL);
     let leader = Launch::new("web-1", urls.clone(), TTL).start();

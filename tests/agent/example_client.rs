@@ -162,13 +162,13 @@ macro_rules! for_node_and_java {
     ($($test:ident),+ $(,)?) => {$(
         mod $test {
             #[test]
-            #[ignore = "needs Node.js"]
+            #[ignore = "tier 3: needs Node.js"]
             fn node() {
                 super::$test(super::Node);
             }
 
             #[test]
-            #[ignore = "needs a JDK"]
+            #[ignore = "tier 3: needs a JDK"]
             fn java() {
                 super::$test(super::Java);
             }
@@ -184,13 +184,13 @@ for_node_and_java!(
 );
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn python_clients_never_overlap_when_agent_fails() {
     clients_never_overlap_when_agent_fails(Python);
 }
 
 #[test]
-#[ignore = "needs Node.js"]
+#[ignore = "tier 3: needs Node.js"]
 fn node_watchdog_kills_blocked_event_loop() {
     let clients = Clients::new(Node);
     let voters = Voters::warmed_up(3, clients.ttl);
@@ -205,7 +205,7 @@ fn node_watchdog_kills_blocked_event_loop() {
 }
 
 #[test]
-#[ignore = "needs Node.js"]
+#[ignore = "tier 3: needs Node.js"]
 fn node_refuses_to_lead_as_process_1() {
     let mut unshare = Command::new("unshare");
     unshare.args(unshare_options(&["--pid", "--kill-child", "node"]));

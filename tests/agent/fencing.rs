@@ -83,7 +83,7 @@ fn assert_claim_fences_older_terms(resource: &dyn Resource) {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL"]
+#[ignore = "tier 3: needs PostgreSQL"]
 fn postgresql_refuses_stale_write() {
     let resource = Postgres::start();
     assert_stale_write_is_refused(&resource);
@@ -96,7 +96,7 @@ fn redis_refuses_stale_write() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn http_service_refuses_stale_write() {
     let resource = Service::start();
     assert_stale_write_is_refused(&resource);
@@ -109,7 +109,7 @@ fn file_script_refuses_stale_write() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL"]
+#[ignore = "tier 3: needs PostgreSQL"]
 fn claim_before_read_makes_resource_reject_older_terms() {
     assert_claim_fences_older_terms(&Postgres::start());
     assert_claim_fences_older_terms(&Redis::start());
@@ -119,7 +119,7 @@ fn claim_before_read_makes_resource_reject_older_terms() {
 
 /// A service that lost its highest term would accept stale writes.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn http_service_keeps_highest_term_across_restart() {
     let mut service = Service::start();
     assert!(service.send_request(12, &["write", "9"]).0);

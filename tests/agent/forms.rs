@@ -43,7 +43,7 @@ macro_rules! table {
     ($($feature:ident: $($form:ident)*;)*) => {$(
         mod $feature {$(
             #[test]
-            #[ignore = "takes long"]
+            #[ignore = "tier 3"]
             fn $form() {
                 super::$feature(form!($form));
             }
@@ -427,7 +427,7 @@ fn rebalancing_does_not_undo_switchover(form: Form) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn candidate_with_failing_commands_retakes_shards_with_growing_backoff() {
     let fixture = FormFixture::new(Form { program: Program::Exec, is_set: true }, Duration::from_secs(2));
     let healthy = fixture.launch("sound", &[]).start();
@@ -450,7 +450,7 @@ fn candidate_with_failing_commands_retakes_shards_with_growing_backoff() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn set_rebalances_promptly_after_all_commands_fail() {
     let fixture = FormFixture::new(Form { program: Program::Exec, is_set: true }, TTL * 2);
     let database = tempfile::NamedTempFile::new().unwrap();
@@ -469,7 +469,7 @@ fn set_rebalances_promptly_after_all_commands_fail() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn run_rejects_per_election_health_check() {
     let launch =
         Launch::new("one", quorate_testkit::candidate::UNREACHABLE_VOTERS, TTL).election("shard-{0..3}");
@@ -478,7 +478,7 @@ fn run_rejects_per_election_health_check() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn empty_set_is_ready() {
     let voters = Voters::new(3);
     let file = tempfile::NamedTempFile::new().unwrap();

@@ -7,7 +7,7 @@ use quorate_testkit::{TEST_TIMEOUT, TTL};
 const ROUNDS: usize = 20;
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn captured_log_does_not_lag_observed_state() {
     let voters = Voters::warmed_up(3, TTL);
     for _ in 0..ROUNDS {

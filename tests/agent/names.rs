@@ -81,7 +81,7 @@ fn reset(name: &str, in_key: &str, servers: &Servers) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn special_character_names_work_in_cli_and_library() {
     let servers = Servers::new(3);
     let longest = "я".repeat(100);

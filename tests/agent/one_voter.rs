@@ -119,20 +119,20 @@ fn empty_voter_restart_delays_election_until_lease_expires() {
 
 /// The voter's saved data may be older than its last response.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn voter_restart_with_data_delays_election_until_lease_expires() {
     assert_data_loss_delays_election(|voter| voter.restart(RestartData::Saved).unwrap());
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn voter_flush_delays_election_until_lease_expires() {
     assert_data_loss_delays_election(|voter| drop(voter.command(&["FLUSHALL"]).unwrap()));
 }
 
 /// The leader knows nothing of it: only the wait keeps the other one from leading alongside it.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn standby_waits_for_partitioned_leader_after_flush() {
     let voters = Voters::warmed_up(1, TTL);
     let line = Forwarder::to(voters.servers[0].port());
@@ -170,7 +170,7 @@ fn with_old_replica() -> FailoverFixture {
 
 /// The replica knows nothing of the leadership at all, and neither do the candidates that find it.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn lossy_voter_failover_delays_election_and_raises_term() {
     let fixture = with_old_replica();
     fixture.split(0);
@@ -195,7 +195,7 @@ fn lossy_voter_failover_delays_election_and_raises_term() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn voter_failover_and_failback_each_delay_election() {
     let fixture = with_old_replica();
     let primary = &fixture.voters.servers[0];
@@ -228,7 +228,7 @@ fn voter_failover_and_failback_each_delay_election() {
 /// The original server returns without the leadership that it had stored. No client has contacted the
 /// replica, and a new candidate has no earlier state to compare. Only the replication history differs.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn newcomer_waits_after_unobserved_voter_failover_and_failback() {
     let fixture = with_old_replica();
     fixture.split(0);

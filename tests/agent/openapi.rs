@@ -40,7 +40,7 @@ fn routes(folder: &Path) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "needs Python packages"]
+#[ignore = "tier 3: needs Python packages"]
 fn openapi_spec_matches_all_routes_and_responses() {
     let routes = ["crates/program/agent/src", "crates/program/leases/src"]
         .map(|folder| routes(&package().join(folder)))

@@ -22,7 +22,7 @@ fn actions_do_not_overlap_after_resign() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn actions_do_not_overlap_however_leadership_ends() {
     for ending in Ending::ALL {
         assert_no_overlap(Gate::Status("/readyz?role=leader"), ending);
@@ -30,7 +30,7 @@ fn actions_do_not_overlap_however_leadership_ends() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn actions_do_not_overlap_whichever_route_is_asked() {
     for gate in
         [Gate::Status("/leaderz"), Gate::Status("/readyz"), Gate::Status("/?role=leader"), Gate::OwnName]
@@ -40,7 +40,7 @@ fn actions_do_not_overlap_whichever_route_is_asked() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn actions_gated_on_status_file_do_not_overlap() {
     for ending in Ending::ALL {
         assert_no_overlap(Gate::StatusFile, ending);

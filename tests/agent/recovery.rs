@@ -110,7 +110,7 @@ fn for_each_kind(voters: usize, scenario: impl Fn(Deployment) + Sync) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn single_voter_recovers_from_outage_data_loss_and_move() {
     for_each_kind(1, |mut deployment| {
         deployment.addresses[0].cut();
@@ -123,7 +123,7 @@ fn single_voter_recovers_from_outage_data_loss_and_move() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn three_voters_recover_from_outage_data_loss_and_move() {
     for_each_kind(3, |mut deployment| {
         deployment.assert_survives_server_loss();
@@ -138,7 +138,7 @@ fn three_voters_recover_from_outage_data_loss_and_move() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn voters_recover_from_swapped_addresses() {
     for_each_kind(3, |mut deployment| {
         (0..2).for_each(|voter| deployment.replace(voter));
@@ -153,7 +153,7 @@ fn voters_recover_from_swapped_addresses() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn voter_recovers_from_misrouted_address() {
     for_each_kind(3, |mut deployment| {
         deployment.replace(1);
@@ -166,7 +166,7 @@ fn voter_recovers_from_misrouted_address() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn voter_recovers_after_taking_address_of_dead_voter() {
     for_each_kind(3, |mut deployment| {
         deployment.servers[0].kill();
@@ -180,7 +180,7 @@ fn voter_recovers_after_taking_address_of_dead_voter() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn candidate_with_swapped_urls_cannot_claim_idle_voters() {
     let mut deployment = Deployment::new(3, KINDS[0]);
     deployment.candidate.take().map(Agent::terminate);

@@ -29,22 +29,22 @@ macro_rules! for_each_foreign_lock {
             use super::*;
             fn body($kind: Kind) $body
             #[test]
-            #[ignore = "needs Python packages"]
+            #[ignore = "tier 3: needs Python packages"]
             fn redlock_py_over_three() {
                 body(Kind::RedlockPy { voters: 3 });
             }
             #[test]
-            #[ignore = "needs Python packages"]
+            #[ignore = "tier 3: needs Python packages"]
             fn redlock_py_over_one() {
                 body(Kind::RedlockPy { voters: 1 });
             }
             #[test]
-            #[ignore = "needs Python packages"]
+            #[ignore = "tier 3: needs Python packages"]
             fn redis_py_over_one() {
                 body(Kind::RedisPy);
             }
             #[test]
-            #[ignore = "needs Python packages"]
+            #[ignore = "tier 3: needs Python packages"]
             fn tutorial_over_one() {
                 body(Kind::Tutorial);
             }
@@ -121,7 +121,7 @@ for_each_foreign_lock! {
 
 /// The server that lost its memory is free for a moment; theirs takes what it can get, and it is not enough.
 #[test]
-#[ignore = "needs Python packages"]
+#[ignore = "tier 3: needs Python packages"]
 fn voter_data_loss_gives_redlock_py_no_majority() {
     let mut voters = Voters::warmed_up(3, TTL);
     let agent = start(&voters, "quorate");
@@ -138,7 +138,7 @@ fn voter_data_loss_gives_redlock_py_no_majority() {
 
 /// Of the three locks, only redis-py's has no TTL by default. Redis never expires such a key.
 #[test]
-#[ignore = "needs Python packages"]
+#[ignore = "tier 3: needs Python packages"]
 fn foreign_lock_without_ttl_blocks_election_and_is_reported() {
     let voters = Voters::warmed_up(1, TTL);
     let mut lock = Lock::of(Kind::RedisPy, &voters);

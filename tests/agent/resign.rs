@@ -54,7 +54,7 @@ fn runtime() -> tokio::runtime::Runtime {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn resign_hands_over_and_suspends_campaign_for_given_time() {
     const RESIGN_DURATION: Duration = Duration::from_secs(5);
     let voters = Voters::warmed_up(5, TTL);

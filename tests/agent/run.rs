@@ -260,7 +260,7 @@ fn partial_release_logs_unresponsive_voters() {
 
 /// The server refuses `PUBLISH` after the release has been written.
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn release_succeeds_without_publish_permission() {
     let rights = ACL_RULES.replace(" &quorate:*", "");
     let user = |version: Version| version.options().line(format!("user quorate on >secret {rights}"));
@@ -403,7 +403,7 @@ fn missing_quorum_at_start_is_logged_after_voter_errors() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn idle_connections_affect_neither_leadership_nor_probes() {
     let voters = Voters::warmed_up(5, WATCHED_TTL);
     let agent = Launch::new("one", voters.urls(), WATCHED_TTL).start();

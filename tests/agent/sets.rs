@@ -64,7 +64,7 @@ fn events(agent: &Agent, path: &str) -> impl Iterator<Item = (String, String)> +
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn set_endpoints_select_election_by_name() {
     let voters = Voters::warmed_up(3, TTL);
     let [one, two] = pair(&voters);
@@ -112,7 +112,7 @@ fn set_endpoints_select_election_by_name() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn voter_outage_is_logged_once_per_set() {
     // Any other voter that timed out would be logged, too.
     const TTL: Duration = Duration::from_secs(10);
@@ -194,7 +194,7 @@ fn watch_and_status_file_cover_whole_set() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn set_rebalances_after_partial_or_full_resign() {
     const RESIGN_DURATION: Duration = Duration::from_secs(6);
     let voters = Voters::warmed_up(3, TTL);
@@ -245,7 +245,7 @@ fn set_above_series_limit_has_no_per_election_metrics() {
 
 /// The second to join has the larger weight: without it, nothing would give it more than half.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn set_distribution_follows_weight_and_balance_settings() {
     let voters = Voters::warmed_up(3, TTL);
     let join = |identity: &str, variable: &str, value: &str| {
@@ -271,7 +271,7 @@ fn set_distribution_follows_weight_and_balance_settings() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn status_and_wait_report_set_leaders_and_leaderless_elections() {
     let voters = Voters::warmed_up(3, TTL);
     let (code, reported) = quorate("wait", &voters, &["--election", SHARDS, "--timeout=0"]);
@@ -303,7 +303,7 @@ fn status_and_wait_report_set_leaders_and_leaderless_elections() {
 
 /// No candidate is notified of the pause: each finds it at its own next poll.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_all_causes_no_takeovers_in_set() {
     let voters = Voters::warmed_up(3, TTL);
     let one = candidate("one", &voters);
@@ -377,7 +377,7 @@ fn comment_only_file_removes_all_elections_but_empty_file_is_ignored() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn watch_reports_hundreds_of_added_elections() {
     let voters = Voters::warmed_up(3, TTL);
     let (agent, file) = with_file(&voters, "first\n");
@@ -394,7 +394,7 @@ fn watch_reports_hundreds_of_added_elections() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn global_commands_need_no_election_name() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("one", voters.urls(), TTL).start();
@@ -441,7 +441,7 @@ fn largest_set() -> String {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn status_of_largest_set_skips_hung_voter() {
     let voters = Voters::warmed_up(3, TTL);
     voters.stop(0..1);
@@ -454,7 +454,7 @@ fn status_of_largest_set_skips_hung_voter() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn reset_removes_records_of_largest_set() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new(&"i".repeat(253), voters.urls(), TTL).start();

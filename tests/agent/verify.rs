@@ -92,7 +92,7 @@ fn verify_endpoint_promises_to_keep_lease_only_on_success() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn resign_waits_for_verify_promise_and_refuses_extension() {
     let voters = Voters::warmed_up(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
@@ -113,7 +113,7 @@ fn resign_waits_for_verify_promise_and_refuses_extension() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_waits_for_verify_promise() {
     let voters = Voters::warmed_up(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
@@ -127,7 +127,7 @@ fn switchover_waits_for_verify_promise() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_waits_for_verify_promise() {
     let voters = Voters::warmed_up(3, TTL);
     let [leader, _standby] = pair(&voters, TTL);

@@ -159,12 +159,12 @@ macro_rules! on_redis_and_valkey {
         mod $name {
             use super::*;
             #[test]
-            #[ignore = "takes long"]
+            #[ignore = "tier 3"]
             fn redis() {
                 $body(Version::Redis70);
             }
             #[test]
-            #[ignore = "needs other versions of the server"]
+            #[ignore = "tier 3: needs other versions of the server"]
             fn valkey() {
                 $body(Version::Valkey81);
             }
@@ -213,7 +213,7 @@ fn denied_sentinel_discovery_warns_but_still_elects() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn password_rotation_result_is_logged() {
     let server = Version::Redis70.start();
     let directory = tempfile::tempdir().unwrap();
@@ -233,7 +233,7 @@ fn password_rotation_result_is_logged() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn leader_keeps_term_when_one_voter_fails_over() {
     let group = Sentinels::new(Version::Valkey81);
     let cluster = Cluster::new(Version::Redis70);

@@ -135,8 +135,8 @@ fn alert_coverage_table_matches_real_metrics() {
 }
 
 #[test]
-#[ignore = "takes long"]
-fn alert_coverage_table_holds_for_all_variations_in_full_run() {
+#[ignore = "tier 3"]
+fn alert_coverage_table_holds_for_all_variations() {
     let varied = |platform: Platform| {
         platform.variations().into_iter().map(move |variation| Monitoring { platform, variation })
     };
@@ -144,8 +144,8 @@ fn alert_coverage_table_holds_for_all_variations_in_full_run() {
 }
 
 #[test]
-#[ignore = "takes long"]
-fn alert_coverage_table_holds_for_last_release_in_full_run() {
+#[ignore = "tier 3"]
+fn alert_coverage_table_holds_for_last_release() {
     let Some(program) = released_program() else { return };
     assert_table(Some(Box::leak(program.into_boxed_path())), |_| {
         Platform::ALL.map(Monitoring::plain).to_vec()

@@ -60,7 +60,7 @@ fn assert_change_keeps_leader(former: &str, present: &str, gone: Option<&str>) -
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn leader_survives_change_from_one_voter_to_three() {
     let printed = assert_change_keeps_leader("a", "abc", None);
     assert_contains_all(
@@ -70,7 +70,7 @@ fn leader_survives_change_from_one_voter_to_three() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn leader_survives_change_from_three_voters_to_five() {
     let printed = assert_change_keeps_leader("abc", "abcde", None);
     assert_contains_all(
@@ -92,7 +92,7 @@ fn leader_survives_change_from_five_voters_to_three() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn leader_survives_replacing_all_voters() {
     assert_contains_all(
         &assert_change_keeps_leader("abc", "def", None),
@@ -101,7 +101,7 @@ fn leader_survives_replacing_all_voters() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn leader_survives_replacing_dead_voter() {
     assert_contains_all(
         &assert_change_keeps_leader("abc", "bcd", Some("a")),
@@ -110,7 +110,7 @@ fn leader_survives_replacing_dead_voter() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn locks_stay_available_and_exclusive_during_change() {
     let mut servers = Servers::new("abc", "def", 2 * TTL);
     let holds = LockHistory::default();
@@ -131,7 +131,7 @@ fn locks_stay_available_and_exclusive_during_change() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn terms_and_pause_migrate_without_running_candidates() {
     let servers = Servers::new("abc", "def", TTL);
     // The new voters get a floor before the term grows, so only the command can raise it.
@@ -177,7 +177,7 @@ fn terms_and_pause_migrate_without_running_candidates() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn change_resumes_after_kill_at_each_stage() {
     const BOTH: &str = "2 a,b,c>d,e,f";
     let mut servers = Servers::new("abc", "def", 3 * TTL);

@@ -92,7 +92,7 @@ impl ThreeVoters {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn strict_check_passes_on_new_voters_without_writing() {
     let fixture = ThreeVoters::with(|version| {
         version.options().line(format!("user quorate on >secret {MINIMAL_ACL_RULES}"))
@@ -159,7 +159,7 @@ fn check_shows_leader_without_disrupting_election() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn misconfiguration_is_reported_per_voter_with_remedy() {
     let fixture = ThreeVoters::new();
     let [one, two, three] = fixture.servers.as_slice() else { panic!("three servers") };
@@ -183,7 +183,7 @@ fn misconfiguration_is_reported_per_voter_with_remedy() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn check_finds_other_voter_list_under_prefix() {
     let fixture = ThreeVoters::new();
     let record = |election: &str, voters: &str| {
@@ -257,7 +257,7 @@ fn check_finds_foreign_locks_and_data_loss() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn voter_data_age_is_checked_against_configured_ttl() {
     let voters = Voters::warmed_up(3, TTL);
     let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
@@ -280,7 +280,7 @@ fn voter_data_age_is_checked_against_configured_ttl() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn check_finds_format_1_records_without_scan_permission() {
     let fixture = ThreeVoters::with(|version| {
         version.options().line(format!("user quorate on >secret {MINIMAL_ACL_RULES}"))
@@ -309,7 +309,7 @@ fn check_finds_format_1_records_without_scan_permission() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn check_finds_duplicate_servers_and_replicas() {
     let fixture = ThreeVoters::new();
     let mut urls = fixture.urls.clone();
@@ -338,7 +338,7 @@ fn check_finds_duplicate_servers_and_replicas() {
 
 /// The server ends its backlog some time after the last replica, and a backup is one.
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn check_finds_expiring_replication_backlog() {
     let fixture = ThreeVoters::with(|version| version.options().line("repl-backlog-ttl 1"));
     let (report, _) = json(&fixture.urls, &[]);
@@ -381,7 +381,7 @@ fn check_names_unsupported_server_products() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn check_reports_access_errors_and_exits_69_without_quorum() {
     let mut fixture = ThreeVoters::new();
     let rights = ACL_RULES.replace("+hset ", "").replace("+subscribe ", "");
@@ -457,7 +457,7 @@ fn check_finds_voter_slower_than_timeout() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn check_finds_server_out_of_memory() {
     let full = start(Version::Redis62.options().line("maxmemory 1"));
     let others = [Version::Redis70.start(), Version::Valkey81.start()];
@@ -469,7 +469,7 @@ fn check_finds_server_out_of_memory() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn summary_counts_merged_findings_once() {
     let fixture = ThreeVoters::with(|version| {
         version.options().line(format!("user quorate on >secret {MINIMAL_ACL_RULES}"))

@@ -87,7 +87,7 @@ fn assert_contains_all(text: &str, all: &[&str]) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn status_and_check_report_each_voter_change_stage() {
     let mut servers = Servers::new();
     let old = servers.candidate("old", OLD);
@@ -192,7 +192,7 @@ fn prepared() -> Servers {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn reset_during_voter_change_needs_both_lists() {
     let mut servers = prepared();
     servers.set_stored_list("abcde", JOINT);
@@ -222,7 +222,7 @@ fn reset_during_voter_change_needs_both_lists() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn reset_after_voter_change_needs_only_new_list() {
     let servers = prepared();
     servers.set_stored_list("abcd", FINISHED);

@@ -110,7 +110,7 @@ fn reset_is_refused_while_leader_subscribes_or_renews() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn reset_waits_until_partitioned_leader_expires() {
     const TTL: Duration = Duration::from_secs(3);
     let voters = voters_with_restricted_user(3);
@@ -133,7 +133,7 @@ fn reset_waits_until_partitioned_leader_expires() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn reset_allows_new_voter_list_and_terms_still_grow() {
     let voters = Voters::warmed_up(3, TTL);
     let first = candidate("first", &voters.urls());
@@ -256,7 +256,7 @@ fn reset_resumes_election_halted_by_data_loss_with_higher_term() {
 
 /// Somebody has edited the record of each voter, and the longest ttl that it knows.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn corrupt_ttl_is_reported_and_reset_promptly() {
     let voters = Voters::warmed_up(3, TTL);
     // A number that Lua carries exactly.
@@ -356,7 +356,7 @@ fn reset_reports_missing_quorum_confirmation_or_data() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn candidates_in_other_database_do_not_block_reset() {
     let options = || {
         Version::Redis70.options().line(format!("user quorate on >secret {ACL_RULES} +pubsub|numsub +scan"))
@@ -388,7 +388,7 @@ fn candidates_in_other_database_do_not_block_reset() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn max_ttl_replaces_only_assumed_ttl() {
     for (stored_ttl, watched) in [(MAX_TTL, "for 2.1 s,"), (3 * TTL, "for 3.1 s,")] {
         let voters = Voters::warmed_up(3, TTL);

@@ -149,7 +149,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 40, rng_seed: RngSeed::Fixed(67), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     fn reuse_values_is_idempotent(
         kind in "Deployment|StatefulSet|Job",
         voters in prop::sample::select(vec![

@@ -108,7 +108,7 @@ fn locks_and_queues_work_on_sharded_voter() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn voter_change_works_between_sharded_services() {
     let [former, present] =
         [Hashing::LastTag, Hashing::FirstTag].map(|hashing| ShardedVoter::new(hashing, "data"));
@@ -125,7 +125,7 @@ fn voter_change_works_between_sharded_services() {
 
 /// With `all` a lease key that is missing frees the name, and the holder's is in another slot now.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn lease_survives_database_sharding() {
     for trust in ["data", "all"] {
         let service = ShardedVoter::new(Hashing::Off, trust);

@@ -359,7 +359,7 @@ async fn trailing_newline_in_password_variable_is_trimmed() {
 }
 
 #[tokio::test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 async fn status_and_wait_do_not_count_partly_recovered_voter_as_recovered() {
     let fixture = ThreeVoters::with_leader().await;
 

@@ -89,7 +89,7 @@ fn seed_leases(server: &LocalServer, arguments: &[&str]) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn documented_rights_suffice_to_list_elections_sets_and_locks() {
     let fixture = ListingFixture::with_rights(ACL_RULES);
     fixture.wait_for_row(&["none with the key prefix quorate"]);
@@ -173,7 +173,7 @@ fn stale_or_dead_minority_neither_hides_nor_adds_elections() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn large_listing_needs_few_requests_and_no_keys_command() {
     let fixture = ListingFixture::new();
     for server in &fixture.voters.servers {
@@ -203,7 +203,7 @@ fn missing_hscan_permission_is_reported() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn listing_finds_candidates_in_redis_cluster() {
     let cluster = Cluster::new(Version::Valkey81);
     let fixture = ListingFixture { voters: Voters::new(0), urls: vec![("a", cluster.url())] };

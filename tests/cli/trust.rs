@@ -59,7 +59,7 @@ fn wait_for_term(agent: &Agent, voters: usize) -> u64 {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn missing_info_command_error_suggests_trust_data() {
     let (voters, urls) = voters_without_info();
     let (code, printed) = run_command(&urls, "none", &["status"]);
@@ -76,7 +76,7 @@ fn missing_info_command_error_suggests_trust_data() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn trust_data_supports_every_command_without_info() {
     let (voters, urls) = voters_without_info();
 
@@ -113,7 +113,7 @@ fn trust_data_supports_every_command_without_info() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn trust_data_waits_one_ttl_after_flush_or_restart() {
     let (mut voters, urls) = voters_without_info();
     let first = candidate("first", &urls, "data", TTL);
@@ -146,7 +146,7 @@ fn trust_data_waits_one_ttl_after_flush_or_restart() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn trust_all_elects_immediately_on_empty_servers() {
     let (mut voters, urls) = voters_without_info();
     let (code, printed) = run_command(&urls, "all", &["status"]);
@@ -178,7 +178,7 @@ fn trust_all_elects_immediately_on_empty_servers() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn trust_mode_mismatch_excludes_client_until_reset() {
     let voters = Voters { servers: vec![Version::Valkey81.start()] };
     let urls = voters.urls();

@@ -76,7 +76,7 @@ fn every_command_help_has_examples_and_exits_0() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn short_help_is_brief_and_help_command_is_complete() {
     for command in COMMANDS {
         let short = quorate(&[command, "-h"]);
@@ -116,7 +116,7 @@ fn shorthand_flags_and_positional_election_are_accepted() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn irrelevant_flags_are_hidden_but_accepted() {
     let of_candidates = ["--status-file", "--listen", "--log-level", "--watchdog"];
     for command in

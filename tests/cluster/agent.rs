@@ -6,6 +6,7 @@ use super::kubernetes::{TEST_TIMEOUT, eventually};
 use super::work::WorkerFixture;
 
 #[test]
+#[ignore = "tier 3"]
 fn injected_agents_grant_lease_to_one_pod() {
     let fixture = WorkerFixture::of("agents", |namespace| {
         let flags = format!("--agent {EXTERNAL_VOTER_FLAGS} tests/cluster/agent.yaml");

@@ -44,6 +44,7 @@ fn evict(namespace: &TestNamespace, pod: &str) {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn churn_alert_fires_for_evictions_but_not_rollout() {
     let namespace = TestNamespace::new("churn");
     prometheus::install_crds(&namespace);

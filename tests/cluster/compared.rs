@@ -191,12 +191,14 @@ impl Row {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn singleton_keeps_kubernetes_workload_protections() {
     run_rows(true);
 }
 
-/// No change of the product can fail it, so it belongs to `make test-testbed`.
+/// No change of the product can fail it: it checks what the test above compares with.
 #[test]
+#[ignore = "tier 3"]
 fn kubernetes_alone_provides_baseline_protections() {
     run_rows(false);
 }

@@ -92,6 +92,7 @@ impl Terminal {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn chart_readme_commands_install_standalone_candidates() {
     let namespace = TestNamespace::new("documented");
     Terminal::new(&namespace).at_page("../charts/quorate/README.md").run_block("helm test");

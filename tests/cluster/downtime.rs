@@ -123,6 +123,7 @@ fn measure_node_fault<Undo>(
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn release() {
     print_row_of_pod_fault("a release", |namespace, workload, _| {
         namespace.kubectl_stdout(&["rollout", "restart", workload.deployment]);
@@ -130,6 +131,7 @@ fn release() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn deleted_pod() {
     print_row_of_pod_fault("a deleted pod", |namespace, _, pod| {
         namespace.kubectl_stdout(&["delete", "pod", pod, "--wait=false"]);
@@ -137,6 +139,7 @@ fn deleted_pod() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn killed_container() {
     print_row_of_pod_fault("a killed container", |namespace, _, pod| {
         Container::of(namespace, pod).signal(Signal::SIGKILL);
@@ -144,6 +147,7 @@ fn killed_container() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn drained_node() {
     print_row("a drain", |cluster, namespace, workloads| {
         measure_node_fault(cluster, namespace, workloads, || DrainedNode::new("node-2".to_owned()))
@@ -151,6 +155,7 @@ fn drained_node() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn lost_node() {
     print_row("a lost node", |cluster, namespace, workloads| {
         measure_node_fault(cluster, namespace, workloads, || {

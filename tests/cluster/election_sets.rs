@@ -18,6 +18,7 @@ fn shares(namespace: &TestNamespace) -> BTreeMap<String, usize> {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn shards_rebalance_when_pod_is_removed() {
     let namespace = TestNamespace::new("several");
     let release = Release::of(&namespace, HELMS[1]);

@@ -13,6 +13,7 @@ use super::work::Container;
 const ROLLOUT_STATUS: &str = "kubectl rollout status deployment/leader-quorate";
 
 #[test]
+#[ignore = "tier 3"]
 fn service_responds_from_new_pod_during_its_trial() {
     let namespace = TestNamespace::new("on-trial");
     let example = Example::install(&namespace, "helm-4", UPGRADE);
@@ -31,6 +32,7 @@ fn service_responds_from_new_pod_during_its_trial() {
 
 /// A suspended leader cannot remove its label, and the Service ignores that its pod is no longer Ready.
 #[test]
+#[ignore = "tier 3"]
 fn successor_of_suspended_leader_is_only_endpoint() {
     if LocalCluster::or_skip("what a node does to a container").is_none() {
         return;
@@ -63,16 +65,19 @@ fn assert_last_good_pod_outlives(script: &str) {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn last_good_pod_outlives_release_that_crashes() {
     assert_last_good_pod_outlives("exit 3");
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn last_good_pod_outlives_release_that_hangs() {
     assert_last_good_pod_outlives("exec sleep 3600");
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn helm_3_atomic_rolls_back_release_that_serves_and_then_crashes() {
     let namespace = TestNamespace::new("atomic");
     let example = Example::install(&namespace, "helm-3", UPGRADE);
@@ -110,6 +115,7 @@ fn release_good_and_broken(helm: &str, release: impl Fn(&str, &str) -> String) -
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn helm_3_atomic_keeps_good_release_and_rolls_back_broken_one() {
     let error = release_good_and_broken("helm-3", |flags, timeout| {
         format!("{UPGRADE} {flags} --atomic --timeout={timeout}")
@@ -118,6 +124,7 @@ fn helm_3_atomic_keeps_good_release_and_rolls_back_broken_one() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn helm_4_keeps_good_release_and_rolls_back_broken_one() {
     let error = release_good_and_broken("helm-4", |flags, timeout| {
         format!("{UPGRADE} {flags} --rollback-on-failure --timeout={timeout}")
@@ -126,6 +133,7 @@ fn helm_4_keeps_good_release_and_rolls_back_broken_one() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn rollout_status_ends_only_for_good_release() {
     let error = release_good_and_broken("helm-4", |flags, timeout| {
         format!("{UPGRADE} {flags} && {ROLLOUT_STATUS} --timeout={timeout}")
@@ -134,6 +142,7 @@ fn rollout_status_ends_only_for_good_release() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn broken_release_blocks_eviction_of_leader_until_rollback() {
     let namespace = TestNamespace::new("stuck");
     let example = Example::install(&namespace, "helm-4", UPGRADE);
@@ -157,6 +166,7 @@ fn broken_release_blocks_eviction_of_leader_until_rollback() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn second_release_leaves_first_service_alone() {
     let namespace = TestNamespace::new("two");
     let example = Example::install(&namespace, "helm-4", UPGRADE);
@@ -197,11 +207,13 @@ fn assert_only_leaders_get_traffic_while_label_comes_and_goes(helm: &str) {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn adding_and_removing_leader_label_spares_standbys_under_helm_3() {
     assert_only_leaders_get_traffic_while_label_comes_and_goes("helm-3");
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn adding_and_removing_leader_label_spares_standbys_under_helm_4() {
     assert_only_leaders_get_traffic_while_label_comes_and_goes("helm-4");
 }

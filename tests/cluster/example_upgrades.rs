@@ -15,6 +15,7 @@ fn has_policy_for_worker(namespace: &TestNamespace) -> bool {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn guards_refuse_forgotten_values_and_forgotten_confirmation() {
     for helm in HELMS {
         let namespace = TestNamespace::new("guards");
@@ -39,6 +40,7 @@ fn guards_refuse_forgotten_values_and_forgotten_confirmation() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn documented_fallback_routes_to_leader_for_namespace_admin() {
     let namespace = TestNamespace::new("no-role");
     let example =
@@ -87,11 +89,13 @@ fn assert_example_of_last_release_upgrades_and_rolls_back(helm: &str) {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn example_of_last_release_upgrades_and_rolls_back_under_helm_3() {
     assert_example_of_last_release_upgrades_and_rolls_back("helm-3");
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn example_of_last_release_upgrades_and_rolls_back_under_helm_4() {
     assert_example_of_last_release_upgrades_and_rolls_back("helm-4");
 }

@@ -54,6 +54,7 @@ pub fn await_nodes(namespace: &TestNamespace) {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn api_server_outage_does_not_affect_leadership() {
     let Some(local_cluster) = LocalCluster::exclusive_or_skip("the API server stopped") else { return };
     let namespace = TestNamespace::new("api");
@@ -86,6 +87,7 @@ fn api_server_outage_does_not_affect_leadership() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn kubelet_outage_does_not_affect_leadership() {
     let Some(local_cluster) = LocalCluster::exclusive_or_skip("a kubelet stopped") else { return };
     let namespace = TestNamespace::new("kubelet");
@@ -148,6 +150,7 @@ impl Drop for RunOnDrop {
 
 /// No candidate is on the node that is cut off, so the cut has the effect of a loss of power.
 #[test]
+#[ignore = "tier 3"]
 fn remedy_from_status_replaces_voter_on_dead_node() {
     let Some(local_cluster) = LocalCluster::exclusive_or_skip("a voter on a dead node") else { return };
     let namespace = TestNamespace::new("dead");

@@ -44,6 +44,7 @@ fn default_release_runs_one_worker_without_duplicate_voters() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn kustomize_instructions_elect_leader() {
     let namespace = TestNamespace::new("kustomized");
     let terminal = Terminal::new(&namespace).at_page("../deploy/README.md");

@@ -103,6 +103,7 @@ fn install_guide_creates_and_removes_singleton() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn churn_alert_of_install_guide_fires_for_crashes_but_not_rollout() {
     let namespace = TestNamespace::new("crashes");
     let terminal = Terminal::new(&namespace);
@@ -152,6 +153,7 @@ fn workload(kind: &str, name: &str) -> Value {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn jobs_and_leader_readiness_rollouts_complete() {
     let namespace = with_voters("kinds");
     let terminal = Terminal::new(&namespace);

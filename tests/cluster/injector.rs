@@ -69,6 +69,7 @@ impl Drop for ClusterObjectsGuard {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn webhook_guide_creates_singletons_in_two_namespaces() {
     let Some(local_cluster) = LocalCluster::or_skip("a registry for the nodes") else { return };
     let [release, billing, shop] = ["quorate", "billing", "shop"].map(TestNamespace::named);

@@ -18,6 +18,7 @@ fn await_all_ready(release: &Release) {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn chart_installs_upgrades_rolls_back_and_uninstalls() {
     for helm in HELMS {
         let namespace = TestNamespace::new(helm);
@@ -55,6 +56,7 @@ fn chart_installs_upgrades_rolls_back_and_uninstalls() {
 
 /// A new TTL restarts everything: the candidates, and the voters, whose probe knows it.
 #[test]
+#[ignore = "tier 3"]
 fn changing_timings_replicas_or_password_hands_over_cleanly() {
     let namespace = TestNamespace::new("upgrade");
     let release = Release::install(&namespace, HELMS[1], &[]);
@@ -86,6 +88,7 @@ fn changing_timings_replicas_or_password_hands_over_cleanly() {
 
 /// The `StatefulSet` replaces the second voter only when the first new one is Ready, which no quorum can let in yet.
 #[test]
+#[ignore = "tier 3"]
 fn upgrade_repairs_install_with_wrong_voter_image() {
     let namespace = TestNamespace::new("repaired");
     let release = Release::of(&namespace, HELMS[0]);

@@ -38,6 +38,7 @@ fn second_cluster() -> Option<SecondCluster> {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn second_cluster_coexists_and_cleans_up() {
     let Some(second_cluster) = second_cluster() else { return };
     let before = host_state();
@@ -56,6 +57,7 @@ fn second_cluster_coexists_and_cleans_up() {
 
 /// Cleanup must work whenever the setup is killed.
 #[test]
+#[ignore = "tier 3"]
 fn killed_cluster_setup_can_be_cleaned_up() {
     let Some(second_cluster) = second_cluster() else { return };
     let before = host_state();
@@ -71,6 +73,7 @@ fn killed_cluster_setup_can_be_cleaned_up() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn failed_cluster_setup_reports_error_and_cleans_up() {
     let Some(second_cluster) = second_cluster() else { return };
     let before = host_state();

@@ -11,6 +11,7 @@ use super::watch::CANDIDATES;
 use super::work::{WorkerFixture, with_voters};
 
 #[test]
+#[ignore = "tier 3"]
 fn rollout_stops_old_work_before_starting_new() {
     let values = format!("--values={}", repo_root().join("tests/cluster/wrapped.yaml").display());
     let fixture = WorkerFixture::of("wrapped", |namespace| {
@@ -30,6 +31,7 @@ fn rollout_stops_old_work_before_starting_new() {
 
 /// By default the Service leads to any candidate, whose claim to lead is only about itself.
 #[test]
+#[ignore = "tier 3"]
 fn candidate_service_reports_leader() {
     let namespace = TestNamespace::new("asks");
     let release = Release::install(&namespace, HELMS[0], &[]);
@@ -45,6 +47,7 @@ fn candidate_service_reports_leader() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn failing_command_keeps_pods_unready_and_fails_install() {
     let namespace = with_voters("fails");
     let release = Release::of(&namespace, HELMS[0]);
@@ -77,6 +80,7 @@ fn failing_command_keeps_pods_unready_and_fails_install() {
 
 /// One replica is the hardest case: the chart's strategy has to keep the only good pod.
 #[test]
+#[ignore = "tier 3"]
 fn crashing_upgrade_fails_and_old_pod_keeps_working() {
     let values = format!("--values={}", repo_root().join("tests/cluster/wrapped.yaml").display());
     let line =
@@ -112,6 +116,7 @@ fn crashing_upgrade_fails_and_old_pod_keeps_working() {
 
 /// A probe that times out is killed, and its children become orphans.
 #[test]
+#[ignore = "tier 3"]
 fn voter_pod_reaps_orphans() {
     let namespace = TestNamespace::new("orphans");
     let values = [&VALUES[..], &["--set=replicas=0"]].concat();

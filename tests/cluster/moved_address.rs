@@ -77,11 +77,13 @@ fn assert_one_leads_through_move_and_rollout(readiness: &str, ready_pods: usize)
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn one_leads_through_move_and_rollout_with_candidate_readiness() {
     assert_one_leads_through_move_and_rollout("candidate", 3);
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn one_leads_through_move_and_rollout_with_leader_readiness() {
     assert_one_leads_through_move_and_rollout("leader", 1);
 }

@@ -46,6 +46,7 @@ spec:
 "#;
 
 #[test]
+#[ignore = "tier 3"]
 fn pods_run_on_all_nodes_and_resolve_services() {
     let namespace = TestNamespace::new("nodes");
     namespace.apply(SERVERS);
@@ -69,6 +70,7 @@ fn pods_run_on_all_nodes_and_resolve_services() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn failed_test_keeps_logs_of_deleted_pods() {
     let Some(_ours) = LocalCluster::or_skip("the logs of deleted pods") else { return };
     let failing = || {
@@ -100,6 +102,7 @@ fn failed_test_keeps_logs_of_deleted_pods() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn every_node_is_ready() {
     let _share = SharedNodes::new();
     let text = stdout_of(super::kubernetes::kubectl().args(["get", "nodes", "--output=json"]));

@@ -70,6 +70,7 @@ impl Pipeline<'_> {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn service_of_guide_reaches_pod_on_trial_and_returns_to_good_pod() {
     if LocalCluster::or_skip("a container killed during its trial").is_none() {
         return;

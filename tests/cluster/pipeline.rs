@@ -77,6 +77,7 @@ impl Pipeline<'_> {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn pipeline_check_rejects_bad_releases_and_recovery_restores_revision() {
     let version = quorate_testkit::last_release();
     let Some(released) = released_chart() else { return };

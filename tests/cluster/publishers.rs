@@ -21,6 +21,7 @@ fn leader_labelled_pods(namespace: &TestNamespace) -> Vec<String> {
 
 /// The deletion cost makes Kubernetes remove a standby first.
 #[test]
+#[ignore = "tier 3"]
 fn only_leader_is_labelled_and_survives_scale_down() {
     let namespace = TestNamespace::new("label");
     let gates = "--set=gates.podLabel.enabled=true,gates.podDeletionCost.enabled=true";
@@ -42,6 +43,7 @@ fn only_leader_is_labelled_and_survives_scale_down() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn endpoints_follow_leader_after_pod_deletion() {
     let namespace = TestNamespace::new("slice");
     let release = Release::install(&namespace, HELMS[0], &["--set=gates.endpointSlice.enabled=true"]);
@@ -59,6 +61,7 @@ fn endpoints_follow_leader_after_pod_deletion() {
 
 /// Helm does not know what candidates write.
 #[test]
+#[ignore = "tier 3"]
 fn switching_publisher_leaves_no_stale_endpoints() {
     let namespace = TestNamespace::new("ways");
     let [label, slice] = ["gates.podLabel.enabled", "gates.endpointSlice.enabled"];

@@ -11,6 +11,7 @@ use super::work_log::WorkLog;
 const BILLING: &str = "app=billing";
 
 #[test]
+#[ignore = "tier 3"]
 fn pods_are_unready_without_voters_and_lead_again_after_their_return() {
     let namespace = with_voters("no-quorum");
     let terminal = Terminal::new(&namespace);

@@ -137,6 +137,7 @@ fn worker_fails_over_without_crds_under_helm_4() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn documented_limits_help_under_quota() {
     let namespace = TestNamespace::new("quota");
     let reader = Reader::new(&namespace, "helm-4");
@@ -158,6 +159,7 @@ fn documented_limits_help_under_quota() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn churn_alert_fires_with_operator() {
     let namespace = TestNamespace::new("operator");
     prometheus::install_crds(&namespace);
@@ -170,6 +172,7 @@ fn churn_alert_fires_with_operator() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn churn_alert_fires_with_example_prometheus() {
     let namespace = TestNamespace::new("example");
     let reader = Reader::new(&namespace, "helm-4");

@@ -19,6 +19,7 @@ fn installed(namespace: &TestNamespace) -> Release<'_> {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn rollout_with_deletion_cost_hands_over_once() {
     let namespace = TestNamespace::new("rollout");
     let release = Release::install(&namespace, HELMS[1], &["--set=gates.podDeletionCost.enabled=true"]);
@@ -39,6 +40,7 @@ fn rollout_with_deletion_cost_hands_over_once() {
 
 /// A deletion asks no disruption budget, and neither does a taint or a preemption.
 #[test]
+#[ignore = "tier 3"]
 fn deleting_all_voter_pods_keeps_leader() {
     let namespace = TestNamespace::new("voters");
     let _release = installed(&namespace);
@@ -69,6 +71,7 @@ fn deleting_all_voter_pods_keeps_leader() {
 
 /// The controller does not look at voters with lower numbers before it replaces the last one.
 #[test]
+#[ignore = "tier 3"]
 fn voter_rollout_waits_for_rejoining_voter() {
     let namespace = TestNamespace::new("rejoining");
     let _release = installed(&namespace);
@@ -142,6 +145,7 @@ impl Drop for DrainedNode {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn drain_hands_over_only_on_leader_node() {
     let _alone = ExclusiveNodes::new();
     let namespace = TestNamespace::new("drain");
@@ -178,6 +182,7 @@ fn drain_hands_over_only_on_leader_node() {
 
 /// Never more than one Pod is Ready, and a rollout ends all the same; who waits for all of them waits in vain.
 #[test]
+#[ignore = "tier 3"]
 fn leader_readiness_rollout_ends_with_one_ready_pod() {
     let namespace = TestNamespace::new("readiness");
     let release = Release::install(&namespace, HELMS[0], &["--set=readiness=leader"]);

@@ -59,6 +59,7 @@ fn successor(namespace: &TestNamespace, former: &str) -> String {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn sidecar_rollout_hands_over_leadership() {
     let namespace = with_voters("beside");
     install(&namespace, &["--wait", "--timeout=5m"]);
@@ -69,6 +70,7 @@ fn sidecar_rollout_hands_over_leadership() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn leader_readiness_handles_rollout_and_worker_crash() {
     let namespace = with_voters("gated");
     install(&namespace, &["--set=quorate.readiness=leader"]);

@@ -10,6 +10,7 @@ use super::prometheus::{self, Prometheus};
 use super::work::with_voters;
 
 #[test]
+#[ignore = "tier 3"]
 fn service_and_scrapes_follow_leader() {
     let namespace = with_voters("standbys");
     let terminal = Terminal::new(&namespace);

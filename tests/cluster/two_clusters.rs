@@ -22,6 +22,7 @@ const TO_WEST: [&str; 2] = ["east", "west"];
 const TO_EAST: [&str; 2] = ["west", "east"];
 
 #[test]
+#[ignore = "tier 3"]
 fn short_drill_moves_work_on_switchover_and_partition() {
     let Some(sites) = Sites::or_skip() else { return };
     // These are separate elections, and each mostly waits.
@@ -37,6 +38,7 @@ fn short_drill_moves_work_on_switchover_and_partition() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn whole_drill_never_overlaps_work() {
     let Some(mut sites) = Sites::or_skip() else { return };
     let ledger = deploy(&sites);

@@ -47,6 +47,7 @@ fn change_password(terminal: &Terminal, work_log: &WorkLog<'_>, command: &str) {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn gitops_sync_survives_regenerated_passwords() {
     let Some(released) = released_chart() else { return };
     let namespace = TestNamespace::new("synced");
@@ -67,6 +68,7 @@ fn gitops_sync_survives_regenerated_passwords() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn password_rotation_restarts_no_voter() {
     let Some(released) = released_chart() else { return };
     let namespace = TestNamespace::new("rotated");
@@ -85,6 +87,7 @@ fn password_rotation_restarts_no_voter() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn manifests_of_last_release_run_with_present_image() {
     let Some(released) = released_chart() else { return };
     let namespace = TestNamespace::new("old-manifests");
@@ -110,6 +113,7 @@ fn manifests_of_last_release_run_with_present_image() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn reinstall_is_refused_until_old_voters_are_gone() {
     let Some(released) = released_chart() else { return };
     let namespace = TestNamespace::new("reinstalled");

@@ -27,6 +27,7 @@ fn stored_voter_list(namespace: &TestNamespace, release: &str) -> String {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn growing_shrinking_and_replacing_voters_hands_over_cleanly() {
     let chart = repo_root().join("charts/quorate");
     let fixture = WorkerFixture::of("change", |namespace| {
@@ -84,6 +85,7 @@ fn list_of(names: &str) -> String {
 
 /// Neither candidates nor voters run: the guard needs only the API server.
 #[test]
+#[ignore = "tier 3"]
 fn only_rollback_to_retired_voters_is_rejected() {
     const KEEP_ALL: &str = "--history-max=0";
     let chart = repo_root().join("charts/quorate");
@@ -139,6 +141,7 @@ fn only_rollback_to_retired_voters_is_rejected() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn chart_readme_commands_reset_and_replace_voters() {
     let namespace = TestNamespace::new("reset");
     let terminal = Terminal::new(&namespace).at_page("../charts/quorate/README.md");

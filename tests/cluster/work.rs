@@ -206,6 +206,7 @@ impl InjectedFault {
 
 /// The candidate is not process 1 there, so its exit leaves the work to the container runtime.
 #[test]
+#[ignore = "tier 3"]
 fn unkillable_work_in_shared_pid_namespace_stops_with_container() {
     if LocalCluster::or_skip("what a node does to a container").is_none() {
         return;
@@ -256,12 +257,14 @@ fn assert_no_stale_work(injected_fault: InjectedFault) {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn killed_container_does_no_stale_work() {
     assert_no_stale_work(InjectedFault::KillAll);
 }
 
 /// With this TTL, the first attempt of the kubelet to restart the container has ample time.
 #[test]
+#[ignore = "tier 3"]
 fn killed_container_releases_lease_after_restart() {
     if LocalCluster::or_skip("what a node does to a container").is_none() {
         return;
@@ -295,17 +298,20 @@ fn killed_or_stopped_elector_allows_no_stale_work() {
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn frozen_container_makes_at_most_one_stale_write() {
     assert_no_stale_work(InjectedFault::Freeze);
     assert_no_stale_work(InjectedFault::StopAll);
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn oom_killed_container_does_no_stale_work() {
     assert_no_stale_work(InjectedFault::FillMemory);
 }
 
 #[test]
+#[ignore = "tier 3"]
 fn native_sidecar_releases_lease_after_worker_stops() {
     let fixture = WorkerFixture::new("sidecar", include_str!("sidecar.yaml"));
     fixture.namespace.kubectl_stdout(&["rollout", "status", "deployment/work", "--timeout=5m"]);
@@ -333,6 +339,7 @@ fn native_sidecar_releases_lease_after_worker_stops() {
 
 /// Kubernetes signals both containers at once, and the worker's last action takes another second.
 #[test]
+#[ignore = "tier 3"]
 fn plain_sidecar_with_documented_hook_waits_for_last_action() {
     let blocks = manual::blocks("kubernetes/readiness-and-traffic.md", "yaml");
     let hook: Value =

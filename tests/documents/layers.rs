@@ -41,20 +41,20 @@ fn assert_independent(folder: &str, forbidden: &BTreeSet<String>) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn library_is_independent_of_program_and_test_crates() {
     assert_independent("library", &(&packages("program") | &packages("testing")));
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn program_is_independent_of_test_crates() {
     assert_independent("program", &packages("testing"));
 }
 
 /// Neither the admin commands nor the injector run any work.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn admin_and_injector_are_independent_of_agent_and_supervisor() {
     for name in ["quorate-admin", "quorate-injector"] {
         let found = dependencies(name);

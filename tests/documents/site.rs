@@ -17,7 +17,7 @@ fn output_dir_of(script: &str) -> TempDir {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn installed_manual_has_no_dead_links() {
     let folder = output_dir_of("scripts/manual.sh");
     let mut pages = read_files_below(folder.path(), &[""]);
@@ -27,7 +27,7 @@ fn installed_manual_has_no_dead_links() {
 }
 
 #[test]
-#[ignore = "needs mdBook and a browser"]
+#[ignore = "tier 3: needs mdBook and a browser"]
 fn site_links_and_search_work() {
     let site = output_dir_of("scripts/site.sh");
     let mut pages = read_files_below(site.path(), &[""]);

@@ -34,7 +34,7 @@ fn finish_and_count_data_losses(fixture: &ExecFixture, agent: Agent, term: Optio
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn work_survives_sequential_and_concurrent_voter_backups() {
     let fixture = ExecFixture::new(TTL);
     let servers = &fixture.voters.servers;

@@ -59,7 +59,7 @@ fn wait_for_other_cluster_counts(agent: &Agent, able: u8, unable: u8) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn trial_skips_other_cluster_until_rotated_credentials_match() {
     if !can_mount() {
         return;
@@ -79,7 +79,7 @@ fn trial_skips_other_cluster_until_rotated_credentials_match() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn ambiguous_cluster_identity_allows_trial_and_warns_on_mismatch() {
     if !can_mount() {
         return;
@@ -112,7 +112,7 @@ fn ambiguous_cluster_identity_allows_trial_and_warns_on_mismatch() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn metrics_count_eligible_candidates_of_other_cluster() {
     let fixture = ExecFixture::new(LONG_TTL);
     let east =
@@ -139,7 +139,7 @@ fn metrics_count_eligible_candidates_of_other_cluster() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn passive_cluster_sees_leader_through_one_shared_voter() {
     let fixture = ExecFixture::new(LONG_TTL);
 

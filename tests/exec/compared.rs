@@ -100,47 +100,47 @@ macro_rules! table {
 }
 
 table! {
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     worker_below_shell_exit: Worker, BelowShell, Job, Container, Exit, 10;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     worker_below_scripts_sigterm: Worker, BelowScripts, Job, Container, Sigterm, 120;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     worker_directly_handover: Worker, Directly, Job, Container, Handover, 10;
-    #[ignore = "takes long"]
+    #[ignore = "tier 3"]
     worker_directly_no_quorum: Worker, Directly, Service, Host, NoQuorum, 120;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     pool_directly_exit: Pool, Directly, Job, Container, Exit, 120;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     pool_below_scripts_sigterm: Pool, BelowScripts, Service, Container, Sigterm, 10;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     pool_below_shell_handover: Pool, BelowShell, Service, Host, Handover, 120;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     pool_below_shell_no_quorum: Pool, BelowShell, Job, Container, NoQuorum, 10;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     trap_directly_exit: Trap, Directly, Job, Host, Exit, 10;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     trap_below_scripts_sigterm: Trap, BelowScripts, Service, Container, Sigterm, 10;
-    #[ignore = "takes long"]
+    #[ignore = "tier 3"]
     trap_below_shell_handover: Trap, BelowShell, Job, Host, Handover, 120;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     trap_below_scripts_no_quorum: Trap, BelowScripts, Job, Container, NoQuorum, 10;
-    #[ignore = "takes long"]
+    #[ignore = "tier 3"]
     trap_directly_sigterm: Trap, Directly, Service, Host, Sigterm, 10;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     pipeline_directly_exit: Pipeline, Directly, Service, Host, Exit, 10;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     pipeline_below_shell_sigterm: Pipeline, BelowShell, Service, Host, Sigterm, 10;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     pipeline_below_scripts_handover: Pipeline, BelowScripts, Service, Host, Handover, 120;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     pipeline_below_shell_no_quorum: Pipeline, BelowShell, Job, Container, NoQuorum, 10;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     lock_below_scripts_exit: Lock, BelowScripts, Service, Host, Exit, 120;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     lock_directly_sigterm: Lock, Directly, Service, Container, Sigterm, 120;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     lock_below_scripts_handover: Lock, BelowScripts, Service, Container, Handover, 120;
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     lock_below_shell_no_quorum: Lock, BelowShell, Job, Container, NoQuorum, 10;
 }
 

@@ -13,7 +13,7 @@ pub const UNSHARE_AS_PID_1: [&str; 4] = ["--pid", "--mount-proc", "--fork", "set
 
 /// nginx and php-fpm have SIGQUIT as their image's STOPSIGNAL, haproxy has SIGUSR1. They end with 0.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn command_stopped_by_image_stop_signal_is_not_rerun() {
     let fixture = ExecFixture::new(LONG_TTL);
     for isolation in isolation_modes() {
@@ -64,7 +64,7 @@ fn only_pid_1_standby_exits_on_image_stop_signal() {
 
 /// A server that finds its own number in the pid file of the last run believes that it runs already.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn command_pid_varies_between_new_namespaces() {
     if isolation_modes().len() < 2 {
         return;
@@ -107,7 +107,7 @@ os.execv(sys.argv[1], sys.argv[1:])
 "#;
 
 #[test]
-#[ignore = "needs python3"]
+#[ignore = "tier 2"]
 fn exec_works_when_seccomp_forbids_unshare() {
     let fixture = ExecFixture::new(LONG_TTL);
     let launch = fixture
@@ -145,7 +145,7 @@ done
 "#;
 
 #[test]
-#[ignore = "needs iproute2"]
+#[ignore = "tier 2"]
 fn resign_finds_local_process_by_election() {
     if isolation_modes().len() < 2 {
         return;
@@ -182,7 +182,7 @@ fn resign_finds_local_process_by_election() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn second_exec_uses_other_port_unless_configured() {
     if isolation_modes().len() < 2 {
         return;

@@ -55,7 +55,7 @@ impl Drop for CpuGroup {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "tier 2"]
 fn work_is_reniced_only_under_unshared_cpu_quota() {
     let usual = stdout_of(&mut Command::new("nice"));
     for isolation in isolation_modes() {
@@ -77,7 +77,7 @@ fn work_is_reniced_only_under_unshared_cpu_quota() {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "tier 2"]
 fn cpu_quota_set_after_start_renices_work() {
     for isolation in isolation_modes() {
         let Some(group) = CpuGroup::new("resize") else { return };
@@ -93,7 +93,7 @@ fn cpu_quota_set_after_start_renices_work() {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "tier 2"]
 fn voter_timeout_log_mentions_cpu_throttling() {
     let Some(group) = CpuGroup::new("log") else { return };
     let fixture = ExecFixture::new(LONG_TTL);
@@ -111,7 +111,7 @@ fn voter_timeout_log_mentions_cpu_throttling() {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "tier 2"]
 fn throttled_exec_skips_stop_grace_after_late_wakeup() {
     let Some(group) = CpuGroup::new("late") else { return };
     let mut fixture = ExecFixture::new(LONG_TTL);
@@ -134,7 +134,7 @@ fn throttled_exec_skips_stop_grace_after_late_wakeup() {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "tier 2"]
 fn one_process_scan_renices_all_commands_of_election_set() {
     for is_limited_later in [false, true] {
         let Some(group) = CpuGroup::new("set") else { return };

@@ -52,7 +52,7 @@ fn standby_takes_over_from_restarted_container_and_crash_counts_once() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn lone_container_waits_only_for_noted_margin_and_answers_probes_meanwhile() {
     const MARGIN: Duration = Duration::from_secs(4);
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
@@ -71,7 +71,7 @@ fn lone_container_waits_only_for_noted_margin_and_answers_probes_meanwhile() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn two_elections_share_state_directory_whatever_their_names() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "both");
@@ -89,7 +89,7 @@ fn two_elections_share_state_directory_whatever_their_names() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn container_killed_after_handover_leaves_history_alone() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "former");
@@ -108,7 +108,7 @@ fn container_killed_after_handover_leaves_history_alone() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn unusable_state_directory_stops_neither_start_nor_verify() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "one");

@@ -63,7 +63,7 @@ fn start_leader_and_standby(fixture: &ExecFixture, options: &[&str]) -> [Agent; 
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn crashed_command_is_demoted_before_next_promotion() {
     for (isolation, on_exit) in
         isolation_modes().into_iter().flat_map(|isolation| [(isolation, "release"), (isolation, "exit")])
@@ -107,7 +107,7 @@ fn demotion_continues_after_command_exits() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn hung_demotion_is_killed_and_lease_released() {
     let fixture = ExecFixture::new(TTL);
     let [one, _two] = start_leader_and_standby(&fixture, &[]);
@@ -160,7 +160,7 @@ fn campaign_waits_for_startup_demotion_even_if_failing() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn no_campaign_while_retrying_demotion() {
     let fixture = ExecFixture::new(LONG_TTL);
     let wait = "touch repeats; until test -e go; do sleep 0.05; done";

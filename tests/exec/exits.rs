@@ -188,7 +188,7 @@ fn exited_command_reruns_with_new_term_after_backoff() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn on_exit_hold_keeps_lease_after_command_exits() {
     let fixture = ExecFixture::new(TTL);
     let agent = fixture.exec("one", &["--on-exit", "hold"], "touch ran");
@@ -316,7 +316,7 @@ fn nested_exec_prefers_config_file_to_exported_variables() {
 
 /// `helm install --wait` must not succeed with a command that crashes at start.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn new_candidate_is_unready_until_command_stays_up() {
     let fixture = ExecFixture::new(LONG_TTL);
     let line = "test -e repaired && exec sleep 60; while test -e wait; do sleep 0.05; done; exit 3";

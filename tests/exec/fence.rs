@@ -90,7 +90,7 @@ impl ProcessTree {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn work_dies_within_lease_when_elector_is_suspended() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[], None);
@@ -101,7 +101,7 @@ fn work_dies_within_lease_when_elector_is_suspended() {
 }
 
 #[test]
-#[ignore = "needs python3"]
+#[ignore = "tier 2"]
 fn work_dies_immediately_when_elector_is_killed() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[], None);
@@ -121,7 +121,7 @@ fn work_dies_immediately_when_elector_is_killed() {
 
 /// Nobody of ours is left to kill: the kernel ends the command, and in a namespace all of it.
 #[test]
-#[ignore = "needs python3"]
+#[ignore = "tier 2"]
 fn kernel_kills_command_when_guardian_and_elector_die() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[], None);
@@ -145,7 +145,7 @@ fn kernel_kills_command_when_guardian_and_elector_die() {
 
 /// Without its guardian, the elector shuts down as if it had been asked to.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn elector_stops_work_and_releases_when_guardian_dies() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[], None);
@@ -157,7 +157,7 @@ fn elector_stops_work_and_releases_when_guardian_dies() {
 
 /// A container's entry point is PID 1, for which the kernel drops the SIGKILL of a timer.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn watchdog_fires_when_exec_is_pid_1() {
     // Without a /proc of its own, whose numbers are then others than those of the namespace; and with one.
     if !isolation_modes().contains(&PID_NAMESPACE) {
@@ -217,7 +217,7 @@ fn start_frozen(
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn command_dies_within_lease_when_all_processes_are_suspended() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[], None);
@@ -247,7 +247,7 @@ fn command_dies_within_lease_when_all_processes_are_suspended() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn work_dies_within_lease_when_elector_is_frozen() {
     for isolation in isolation_modes() {
         let Some((_freezer, tree)) =
@@ -262,7 +262,7 @@ fn work_dies_within_lease_when_elector_is_frozen() {
 
 /// A freezer of version 1 keeps the kill of the elector's own timer back.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn guardian_kills_work_when_cgroup_v1_freezes_elector() {
     for isolation in isolation_modes() {
         let Some((freezer, tree)) = start_frozen(V1, "elector", isolation, |tree| vec![elector(&tree.agent)])
@@ -277,7 +277,7 @@ fn guardian_kills_work_when_cgroup_v1_freezes_elector() {
 
 /// Tests the guardian's kill on machines without a cgroup v1 freezer, too.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn guardian_kills_work_when_elector_has_no_timer() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[("PLANTED_FENCE_WITHOUT_TIMER", "1")], None);
@@ -291,7 +291,7 @@ fn guardian_kills_work_when_elector_has_no_timer() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn work_frozen_by_cgroup_v1_dies_at_thaw() {
     for isolation in isolation_modes() {
         let Some((freezer, tree)) = start_frozen(V1, "tree", isolation, all_pids) else { return };
@@ -306,7 +306,7 @@ fn work_frozen_by_cgroup_v1_dies_at_thaw() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn command_dies_within_lease_when_all_processes_are_frozen() {
     for isolation in isolation_modes() {
         let Some((freezer, tree)) = start_frozen(V2, "tree", isolation, all_pids) else { return };
@@ -322,7 +322,7 @@ fn command_dies_within_lease_when_all_processes_are_frozen() {
 }
 
 #[test]
-#[ignore = "needs python3"]
+#[ignore = "tier 2"]
 fn without_watchdog_work_outlives_lease_of_suspended_elector() {
     let fixture = ExecFixture::new(TTL);
     let agent =
@@ -380,7 +380,7 @@ fn run_supports_kill_and_exit_watchdogs() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn candidate_survives_as_standby_after_spawn_failure() {
     let fixture = ExecFixture::new(TTL);
     // The program starts each command through itself, which fails once its file is not executable.

@@ -13,7 +13,7 @@ use crate::{LONG_TTL, TTL};
 /// An inherited descriptor would keep one of Quorate's channels open, or let the work consume Quorate's
 /// signals.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn command_inherits_no_extra_file_descriptors() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -29,7 +29,7 @@ fn command_inherits_no_extra_file_descriptors() {
 /// Before it listens, before it has handlers: nothing has begun that would have to be distinguished from a
 /// failure.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn standby_signalled_during_startup_exits_0() {
     for (isolation, signal) in isolation_modes()
         .into_iter()
@@ -71,7 +71,7 @@ fn masked_proc_disables_default_pid_namespace() {
 /// A supervisor may leave SIGCHLD ignored. The kernel then reaps children itself, and discards their exit
 /// status.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn exit_code_is_propagated_when_parent_ignores_sigchld() {
     let ignoring = "import os, signal, sys; signal.signal(signal.SIGCHLD, signal.SIG_IGN); os.execv(sys.argv[1], sys.argv[1:])";
     for isolation in isolation_modes() {
@@ -85,7 +85,7 @@ fn exit_code_is_propagated_when_parent_ignores_sigchld() {
 
 /// The elector is not a foreground process of the terminal that it logs to.
 #[test]
-#[ignore = "needs python3"]
+#[ignore = "tier 2"]
 fn terminal_with_tostop_does_not_block_election() {
     let fixture = ExecFixture::new(LONG_TTL);
     let terminal = "import os, pty, sys; os.dup2(os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_APPEND), 1); \

@@ -111,7 +111,7 @@ fn readiness_needs_probe_despite_passing_health_check() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn early_checks_of_cheap_command_stay_frequent() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _agent =
@@ -141,7 +141,7 @@ fn set_runs_network_health_checks_early() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn set_runs_at_most_one_early_health_command_per_second() {
     let fixture = ExecFixture::new(LONG_TTL);
     let started_at = boot_time();
@@ -154,7 +154,7 @@ fn set_runs_at_most_one_early_health_command_per_second() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn restart_in_set_does_not_await_health_command() {
     let fixture = ExecFixture::new(LONG_TTL);
     fs::write(fixture.path("well"), "").unwrap();
@@ -192,7 +192,7 @@ fn restart_awaits_health_check_unless_last_run_never_passed() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn start_period_suppresses_handover_and_unready_metric() {
     let fixture = ExecFixture::new(LONG_TTL);
     let closed = ReservedPort::new().unwrap();
@@ -207,7 +207,7 @@ fn start_period_suppresses_handover_and_unready_metric() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn exit_0_before_first_health_pass_proves_revision() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], WORK_SCRIPT));
@@ -217,7 +217,7 @@ fn exit_0_before_first_health_pass_proves_revision() {
 /// A check that consumes a heartbeat would fail if it came right after another. Here the early check passes
 /// halfway through the first interval.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn regular_check_waits_whole_interval_after_passed_early_check() {
     const INTERVAL: Duration = Duration::from_secs(3);
     let fixture = ExecFixture::new(LONG_TTL);

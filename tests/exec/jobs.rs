@@ -14,7 +14,7 @@ use crate::{LONG_TTL, TTL, VERY_LONG_TTL};
 const CRON_OPTIONS: [&str; 6] = ["--acquire-timeout", "0", "--on-exit", "exit", "--hold-at-least", "5s"];
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn short_cron_job_runs_once_per_period_across_hosts() {
     // Shorter than the hold, so the lease has to be renewed meanwhile.
     let fixture = ExecFixture::new(TTL);
@@ -41,7 +41,7 @@ fn nightly_job_options() -> String {
 /// Empty voters need a TTL before they may vote, and a job that gives up before that never runs if they
 /// restart every day.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn help_example_job_runs_once_on_empty_voters() {
     let mut fixture = ExecFixture::new(TTL);
     fixture.voters = Voters::new(3);
@@ -66,7 +66,7 @@ fn help_example_job_runs_once_on_empty_voters() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn stop_signal_releases_lease_during_min_hold() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     for (on_exit, signal, expected) in [
@@ -110,7 +110,7 @@ fn on_lost_exit_applies_during_min_hold() {
 const LONG_JOB: &str = "trap 'exit 0' TERM; echo begun >> runs; while :; do sleep 0.05; done";
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn interrupted_job_never_starts_twice() {
     for cause in ["quorum", "resign", "health"] {
         let fixture = if cause == "quorum" {
@@ -173,7 +173,7 @@ fn end_reasons(fixture: &ExecFixture) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn history_distinguishes_completed_failed_and_interrupted_jobs() {
     let fixture = ExecFixture::new(LONG_TTL);
     let job = ["--acquire-timeout=10s", "--on-exit=exit"];
@@ -194,7 +194,7 @@ fn history_distinguishes_completed_failed_and_interrupted_jobs() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn conflict_exit_code_applies_only_when_other_host_leads() {
     let mut fixture = ExecFixture::new(LONG_TTL);
     let options = ["--acquire-timeout=0", "--on-exit=exit", "--conflict-exit-code=0"];
@@ -246,7 +246,7 @@ fn job_blocked_by_previous_run_warns() {
 }
 
 #[test]
-#[ignore = "needs python3"]
+#[ignore = "tier 2"]
 fn job_at_a_terminal_is_warned_before_it_starts() {
     const AT_TERMINAL: &str = "import os, pty, sys; os.dup2(os.open(os.devnull, os.O_RDONLY), 0); \
         os.dup2(2, 1); pty.spawn(sys.argv[1:])";

@@ -18,7 +18,7 @@ const JOB: [&str; 2] = ["--acquire-timeout=0", "--on-exit=exit"];
 const WARNING: &str = "stopping the processes that the command left behind";
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn job_waits_for_children_after_script_exits() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -41,7 +41,7 @@ fn job_waits_for_children_after_script_exits() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn job_leaving_daemon_warns_and_is_recorded_as_interrupted() {
     for isolation in isolation_modes() {
         for limit in [&["--children-timeout=200ms"][..], &["--children-timeout=1h", "--hold-at-most=3s"]] {
@@ -58,7 +58,7 @@ fn job_leaving_daemon_warns_and_is_recorded_as_interrupted() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn services_and_containers_get_short_children_timeout() {
     for (on_exit, code, is_contained) in [("release", 0, false), ("exit", 3, false), ("exit", 0, true)] {
         if is_contained && isolation_modes().len() < 2 {
@@ -85,7 +85,7 @@ fn services_and_containers_get_short_children_timeout() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_or_signal_ends_wait_for_children() {
     for signal in [None, Some(Signal::SIGTERM), Some(Signal::SIGHUP)] {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -102,7 +102,7 @@ fn pause_or_signal_ends_wait_for_children() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn leftover_children_die_within_lease() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::with_wide_fence_margin();
@@ -117,7 +117,7 @@ fn leftover_children_die_within_lease() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn cron_job_exits_75_when_lease_end_interrupts_children() {
     for is_paused in [true, false] {
         let fixture =
@@ -171,7 +171,7 @@ fn worker_below_a_shell(fixture: &ExecFixture, isolation: [&str; 2], on_term: &s
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn worker_under_shell_is_signalled_once_and_finishes_task() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -184,7 +184,7 @@ fn worker_under_shell_is_signalled_once_and_finishes_task() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn worker_subprocess_is_signalled_when_orphaned_or_stop_grace_begins() {
     for isolation in isolation_modes() {
         for (on_term, last_call) in [("exit", 0), ("", 1)] {
@@ -198,7 +198,7 @@ fn worker_subprocess_is_signalled_when_orphaned_or_stop_grace_begins() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn signal_halfway_through_drain_reaches_nested_worker_but_not_cleanup() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);

@@ -165,7 +165,7 @@ fn killed_process_resets_crash_count() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn failed_probe_or_hook_fails_job_without_rerun() {
     for (flag, election) in [
         ("--post-start", "orders"),

@@ -88,7 +88,7 @@ fn limit_caps_commands_and_waiter_gets_released_slot() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_resign_and_backoff_apply_to_all_slots() {
     let fixture = ExecFixture::new(LONG_TTL);
 
@@ -118,7 +118,7 @@ fn pause_resign_and_backoff_apply_to_all_slots() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn nested_exec_on_same_election_fails_instead_of_deadlocking() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let voters: Vec<_> =

@@ -71,7 +71,7 @@ fn syslog_priority_prefix_requires_matching_journal_stream() {
 
 /// A journald in namespaces of its own. The shell sets the variable, as systemd does for a service.
 #[test]
-#[ignore = "needs systemd-journald and root"]
+#[ignore = "tier 3: needs systemd-journald and root"]
 fn journalctl_filters_warnings_and_config_errors_by_priority() {
     const SCRIPT: &str = r#"
         for folder in /run /var/log /etc; do mount -t tmpfs tmpfs $folder; done

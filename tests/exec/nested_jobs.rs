@@ -67,7 +67,7 @@ fn job_does_not_write_other_elections_status_file() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn on_lost_exit_from_environment_prevents_job_restart() {
     let fixture = ExecFixture::with_wide_fence_margin();
     let job = migration(&fixture, &[], "exec sleep 600").environment("QUORATE_ON_LOST", "exit").start();

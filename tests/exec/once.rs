@@ -114,7 +114,7 @@ fn pod(fixture: &ExecFixture, name: &str, job_uid: &str, line: &str) -> Agent {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn failed_job_retries_immediately_and_success_blocks_other_cluster() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     // So many crashes would delay a service.
@@ -159,7 +159,7 @@ fn late_pod_skips_run_that_job_of_same_name_has_completed() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn late_pod_runs_after_failure_and_for_job_that_no_schedule_has_named() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let job = scheduled_job(0);
@@ -171,7 +171,7 @@ fn late_pod_runs_after_failure_and_for_job_that_no_schedule_has_named() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn late_pod_runs_with_warning_if_history_is_unreadable() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let job = scheduled_job(0);
@@ -186,7 +186,7 @@ fn late_pod_runs_with_warning_if_history_is_unreadable() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn job_retry_waits_for_lease_of_previous_pod() {
     for has_crashed in [false, true] {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -207,7 +207,7 @@ fn job_retry_waits_for_lease_of_previous_pod() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn job_is_skipped_when_one_voter_shows_holder() {
     let fixture = ExecFixture::new(LONG_TTL);
     let site = |name: &str, cut_off: usize| {
@@ -222,7 +222,7 @@ fn job_is_skipped_when_one_voter_shows_holder() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn job_waits_out_voter_outage_and_runs_once() {
     let fixture = ExecFixture::new(LONG_TTL);
     // The first outage is longer than half a ttl.
@@ -241,7 +241,7 @@ fn job_waits_out_voter_outage_and_runs_once() {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "tier 2"]
 fn crashed_job_runs_again_on_another_host() {
     if crate::harness::isolation_modes().len() < 2 {
         return;

@@ -54,7 +54,7 @@ fn assert_work_ends_within_its_lease(fixture: &ExecFixture, agent: Agent, fault:
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn container_exits_within_lease_after_quorum_loss() {
     if !is_root() {
         return;
@@ -74,7 +74,7 @@ fn container_exits_within_lease_after_quorum_loss() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn container_exits_within_lease_when_elector_is_suspended() {
     if !is_root() {
         return;
@@ -93,7 +93,7 @@ fn container_exits_within_lease_when_elector_is_suspended() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pid_1_with_unkillable_work_exits_without_release() {
     if !is_root() {
         return;
@@ -150,7 +150,7 @@ fn unkillable_work_warns_early_and_exits_at_lease_end() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn job_leaving_unkillable_daemon_keeps_exit_code_and_minimum_hold() {
     if !is_root() {
         return;

@@ -35,7 +35,7 @@ fn pause(fixture: &ExecFixture, subject: &str) -> Command {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_waits_for_work_in_every_slot() {
     for subject in ["--election=orders", "--all"] {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -49,7 +49,7 @@ fn pause_waits_for_work_in_every_slot() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_lists_and_awaits_leaders_beyond_first_slot() {
     let fixture = ExecFixture::new(LONG_TTL);
     let first = start_working(&fixture, "first", &[], &work(0));
@@ -67,7 +67,7 @@ fn pause_lists_and_awaits_leaders_beyond_first_slot() {
 
 /// A lock stands for a candidate that does not know of the pause yet.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_waits_for_slot_acquired_meanwhile() {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
     for subject in ["--election=orders", "--all"] {
@@ -92,7 +92,7 @@ fn pause_waits_for_slot_acquired_meanwhile() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_all_waits_for_every_set_command() {
     let fixture = ExecFixture::new(LONG_TTL);
     let names = ["shard-0", "shard-1", "shard-2"];

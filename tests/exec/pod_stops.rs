@@ -33,7 +33,7 @@ fn start_as_pid_1(fixture: &ExecFixture, options: &[&str], line: &str, drain_tim
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn image_stop_signal_releases_and_sighup_only_reloads() {
     for (options, wanted) in [(&[][..], "HUP\nQUIT\n"), (&["--stop-signal=TERM"], "HUP\nTERM\n")] {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -60,7 +60,7 @@ fn signal_from_pre_stop_hook_does_not_force_exit() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn lease_deadline_interrupts_pre_stop_hook() {
     let fixture = ExecFixture::new(LONG_TTL);
     let launch =

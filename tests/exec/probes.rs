@@ -142,7 +142,7 @@ fn log_of_failing_probe(flag: &str, mut probe: Value) -> String {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn refused_probe_is_retried_early_and_retries_are_not_failures() {
     for (flag, action) in [
         ("--startup-probe", "tcpSocket"),
@@ -234,7 +234,7 @@ fn unknown_probe_field_is_ignored_and_unknown_value_disables_probe() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn slow_exec_startup_probe_pauses_between_attempts() {
     let fixture = ExecFixture::new(LONG_TTL);
     let folder = tempfile::tempdir().unwrap();

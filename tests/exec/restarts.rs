@@ -17,7 +17,7 @@ fn runs(fixture: &ExecFixture) -> usize {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn restart_after_exit_0_keeps_term() {
     for form in ["--limit=1", "--election=others", "--limit=2"] {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -31,7 +31,7 @@ fn restart_after_exit_0_keeps_term() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn restart_waits_for_children_and_failure_hands_over() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -54,7 +54,7 @@ fn restart_waits_for_children_and_failure_hands_over() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn tight_restart_loop_is_throttled_then_hands_over() {
     let fixture = ExecFixture::new(LONG_TTL);
     let one = fixture.exec("one", &[RESTART], RECORD_RUN);
@@ -69,7 +69,7 @@ fn tight_restart_loop_is_throttled_then_hands_over() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_stops_restarts() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _one = fixture.exec("one", &[RESTART], RECORD_RUN);
@@ -82,7 +82,7 @@ fn pause_stops_restarts() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn restarted_command_dies_within_lease() {
     let fixture = ExecFixture::with_wide_fence_margin();
     let one = fixture.exec("one", &[RESTART], &format!("mkdir first && exit; {}", heartbeat_command("")));

@@ -23,7 +23,7 @@ fn status_and_history_show_exit_code_after_exec_exits() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn status_shows_exit_code_for_set_and_held_lease() {
     for options in ["--election=others", "--on-exit=hold"] {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -46,7 +46,7 @@ fn status_mentions_resign_only_when_requested() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn only_interrupted_work_warns_and_is_flagged_in_history() {
     const KILLED: &str = "the work was killed";
     const STOPPED: &str = "the job was stopped";

@@ -38,7 +38,7 @@ fn start_count(fixture: &ExecFixture, identity: &str) -> usize {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn successor_is_promoted_while_demoted_command_still_stops() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -65,7 +65,7 @@ fn successor_is_promoted_while_demoted_command_still_stops() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn failed_or_hung_demotion_kills_command_before_next_promotion() {
     for demote in ["false", "sleep 1000"] {
         let fixture =
@@ -118,7 +118,7 @@ fn failed_or_hung_demotion_kills_command_before_next_promotion() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn suspended_elector_kills_promoted_command_but_not_standby() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::with_wide_fence_margin();
@@ -143,7 +143,7 @@ fn suspended_elector_kills_promoted_command_but_not_standby() {
 
 /// The demotion cannot run then. A freezer of version 1 keeps the elector's own death back, too.
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn command_of_frozen_elector_dies_before_next_promotion() {
     for (version, isolation) in [V1, V2]
         .into_iter()
@@ -181,7 +181,7 @@ fn command_of_frozen_elector_dies_before_next_promotion() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn failed_promotion_demotes_and_hands_over() {
     for (promote, options) in [("exit 3", &[][..]), ("sleep 1000", &["--promote-timeout", "200ms"])] {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -250,7 +250,7 @@ fn exited_server_blocks_campaign_until_restarted() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn unhealthy_standby_does_not_campaign() {
     let fixture = ExecFixture::new(LONG_TTL);
     let check = format!("test ! -e {}", fixture.file("ill.$QUORATE_IDENTITY"));
@@ -320,7 +320,7 @@ fn options_conflicting_with_roles_are_rejected() {
 
 /// examples/roles/signer.py on three hosts, one of which is asked to hand over, one stopped and one killed.
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn signer_example_has_one_active_signer_under_faults() {
     let fixture = ExecFixture::new(TTL);
     let signer = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/roles/signer.py");

@@ -132,7 +132,7 @@ fn candidates() -> Vec<Case> {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn no_failing_setting_prints_its_secret() {
     let fixture = ExecFixture::new(LONG_TTL);
     let closed = ReservedPort::new().unwrap();

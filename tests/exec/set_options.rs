@@ -62,7 +62,7 @@ fn guardian_of(agent: &Agent, name: &str) -> Pid {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn crash_backoff_doubles_per_election() {
     const ENDED: &str = "handing over: the command has ended";
     let fixture = ExecFixture::new(LONG_TTL);
@@ -93,7 +93,7 @@ fn crash_backoff_doubles_per_election() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn health_backoff_doubles_per_election() {
     const UNHEALTHY: &str = "the work is unhealthy";
     let fixture = ExecFixture::new(LONG_TTL);
@@ -136,7 +136,7 @@ fn health_url_escapes_election_name() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn on_exit_exit_stops_set_with_first_exit_code() {
     let fixture = ExecFixture::new(LONG_TTL);
     let agent = start(&fixture, "one", &["--on-exit=exit"]);
@@ -154,7 +154,7 @@ fn on_exit_exit_stops_set_with_first_exit_code() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn hold_options_keep_set_lease_after_command_exits() {
     for (option, is_run_again) in
         [("--on-exit=hold", false), ("--hold-at-least=1h", false), ("--hold-at-least=1s", true)]
@@ -205,7 +205,7 @@ fn set_command_starts_without_rereading_config() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn killed_guardian_delays_release_until_deadline() {
     let fixture = ExecFixture::new(LONG_TTL);
     let agent = start(&fixture, "one", &PROCESS_GROUP);
@@ -239,7 +239,7 @@ fn promoted_count(fixture: &ExecFixture, identity: &str) -> usize {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn set_commands_run_everywhere_and_are_promoted_once() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [promote, demote] = role_hooks(&fixture);
@@ -262,7 +262,7 @@ fn set_commands_run_everywhere_and_are_promoted_once() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn dead_supervisor_child_is_replaced_and_demotes_first() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [promote, demote] = role_hooks(&fixture);
@@ -283,7 +283,7 @@ fn dead_supervisor_child_is_replaced_and_demotes_first() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn removed_election_demotes_and_stops_command() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [promote, demote] = role_hooks(&fixture);
@@ -305,7 +305,7 @@ fn removed_election_demotes_and_stops_command() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn set_exits_when_forwarded_signal_kills_all_commands() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [promote, demote] = role_hooks(&fixture);
@@ -320,7 +320,7 @@ fn set_exits_when_forwarded_signal_kills_all_commands() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn child_reading_term_late_is_eventually_promoted() {
     let fixture = ExecFixture::new(TTL);
     let [promote, demote] = role_hooks(&fixture);

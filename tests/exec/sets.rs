@@ -109,7 +109,7 @@ impl ExecFixture {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn set_commands_are_spread_across_processes() {
     let fixture = ExecFixture::new();
     let one = fixture.start("one", "shard-{0..3}", WORK_SCRIPT);
@@ -146,7 +146,7 @@ fn set_commands_are_spread_across_processes() {
 }
 
 #[test]
-#[ignore = "needs python3"]
+#[ignore = "tier 2"]
 fn set_commands_die_within_lease_when_elector_is_suspended() {
     let fixture = ExecFixture::new();
     let exec = fixture.start("one", "shard-{0..2}", IGNORE_SIGTERM_SCRIPT);
@@ -170,7 +170,7 @@ fn set_commands_die_within_lease_when_elector_is_suspended() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn watchdog_restarts_only_affected_set_command() {
     let fixture = ExecFixture::new();
     let exec = fixture.start("one", "shard-{0..1}", WORK_SCRIPT);
@@ -210,7 +210,7 @@ fn command_exiting_on_sighup_restarts_without_affecting_others() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_all_and_resume_apply_to_every_command() {
     let fixture = ExecFixture::new();
     let exec = fixture.start("one", "shard-{0..2}", WORK_SCRIPT);
@@ -230,7 +230,7 @@ fn pause_all_and_resume_apply_to_every_command() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn election_file_is_reloaded() {
     let fixture = ExecFixture::new();
     let file = fixture.directory.path().join("names");
@@ -283,7 +283,7 @@ fn one_http_server_serves_all_set_commands() {
 
 /// `helm install --wait` must fail then. But one broken shard must not stop the rollouts of all.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn new_set_process_is_unready_until_one_command_works() {
     for remedy in ["exec sleep 600", "exit 0"] {
         let fixture = ExecFixture::new();

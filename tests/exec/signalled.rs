@@ -37,7 +37,7 @@ fn assert_graceful_exit(fixture: &ExecFixture, agent: Agent) {
 
 /// systemd and Heroku send SIGTERM to all processes.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn sigterm_to_all_processes_counts_once() {
     let fixture = ExecFixture::new(LONG_TTL);
     for isolation in isolation_modes() {
@@ -59,7 +59,7 @@ fn sigterm_to_all_processes_counts_once() {
 
 /// `timeout` signals its child, and then the group that both are in.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn sigterm_to_child_and_process_group_counts_once() {
     let fixture = ExecFixture::new(LONG_TTL);
     for _ in 0..5 {
@@ -74,7 +74,7 @@ fn sigterm_to_child_and_process_group_counts_once() {
 /// A script may start it while it ignores signals, and shells let their background jobs ignore SIGINT and
 /// SIGQUIT.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn inherited_ignored_signals_stay_ignored_except_sigterm() {
     let fixture = ExecFixture::new(LONG_TTL);
     let ignoring = ["-c", "trap '' TERM INT HUP QUIT; exec \"$@\"", "sh"];
@@ -104,7 +104,7 @@ fn has_no_pending_signals(pid: Pid) -> bool {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn second_sigterm_to_guardian_or_elector_exits_immediately() {
     let fixture = ExecFixture::new(TTL);
     for is_guardian_second in [true, false] {

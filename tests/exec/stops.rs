@@ -13,7 +13,7 @@ use crate::{LONG_TTL, TTL};
 /// etcdctl lock (etcd#10811), consul#2022, #1155, nginx-gateway-fabric#1130: the child, or its process tree,
 /// outlived the lock.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn work_evading_signals_dies_within_lease() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::with_long_stop_grace();
@@ -32,7 +32,7 @@ fn work_evading_signals_dies_within_lease() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn suspended_work_dies_within_lease() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::with_wide_fence_margin();
@@ -64,7 +64,7 @@ fn cooperative_work_gets_one_stop_signal_and_no_kill() {
 /// client-go#728, kubernetes#139991: the lease was released before the work had stopped. LINBIT
 /// k8s-await-election: SIGTERM to the wrapper left the lease behind.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn lease_is_renewed_during_drain_then_released() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(TTL);
@@ -110,7 +110,7 @@ fn lease_is_renewed_during_drain_then_released() {
 
 /// graylog2-server#27382: the drain had no bound, and the lease was held for 50 minutes.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn drain_timeout_kills_work_and_releases() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -132,7 +132,7 @@ fn drain_timeout_kills_work_and_releases() {
 
 /// `npm start`, or a shell that has more to do afterwards: it dies of the signal and has not passed it on.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn work_under_shell_gets_same_signal_and_full_drain() {
     assert!(STOP_GRACE * 3 < DRAIN_TIMEOUT);
     for isolation in isolation_modes() {
@@ -214,7 +214,7 @@ fn sigterm_stops_work_and_hands_over_promptly() {
 
 /// kuberhealthy#1533: after one loss nobody campaigned again. Here: after each.
 #[test]
-#[ignore = "needs python3"]
+#[ignore = "tier 2"]
 fn work_stops_and_restarts_with_each_voter_outage() {
     let fixture = ExecFixture::with_wide_fence_margin();
     let line = format!("echo $QUORATE_TERM >> terms; {}", heartbeat_command(""));

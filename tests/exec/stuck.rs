@@ -65,7 +65,7 @@ fn assert_stuck(agent: &Agent, cause: &str) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn hung_status_file_expires_lease_and_candidate_recovers() {
     for is_exec in [false, true] {
         let fixture = ExecFixture::new(TTL);
@@ -92,7 +92,7 @@ fn hung_status_file_expires_lease_and_candidate_recovers() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn hung_status_file_expires_set_leases_without_blocking_exit() {
     for is_exec in [false, true] {
         let fixture = ExecFixture::new(TTL);
@@ -124,7 +124,7 @@ fn with_long_timeouts(launch: Launch) -> Agent {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn stale_status_file_gives_up_leadership_until_writable() {
     for fault in ["status.one.hangs", "status.one.full"] {
         let fixture = ExecFixture::new(TTL);
@@ -146,7 +146,7 @@ fn stale_status_file_gives_up_leadership_until_writable() {
 
 /// As on a full disk, where a write succeeds now and then.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn status_names_status_file_as_cause_of_resignation() {
     let fixture = ExecFixture::new(LONG_TTL);
     let launch = Launch::new("one", fixture.voters.urls(), LONG_TTL);
@@ -164,7 +164,7 @@ fn status_names_status_file_as_cause_of_resignation() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn stale_status_file_hands_over_whole_set() {
     for fault in ["status.one.hangs", "status.one.full"] {
         let fixture = ExecFixture::new(TTL);
@@ -181,7 +181,7 @@ fn stale_status_file_hands_over_whole_set() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn unwritable_status_file_stops_command_of_new_leader() {
     let fixture = ExecFixture::new(TTL);
     let two = run(&fixture, "two").start();
@@ -206,7 +206,7 @@ fn resign_of_stuck_leader_returns_after_lease_expiry() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn slow_status_file_only_delays_release() {
     let fixture = ExecFixture::new(TTL);
     let one = run(&fixture, "one").preload(&HUNG_FILES).start();
@@ -220,7 +220,7 @@ fn slow_status_file_only_delays_release() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn hung_election_file_does_not_stop_commands() {
     let fixture = ExecFixture::new(TTL);
     fs::write(fixture.path("names"), "shard-0\n").unwrap();
@@ -258,7 +258,7 @@ fn assert_unkillable_process_expires_lease(name: &str, isolation: [&str; 2], is_
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn process_surviving_sigkill_lets_lease_expire() {
     for isolation in isolation_modes() {
         assert_unkillable_process_expires_lease("stuck", isolation, false);
@@ -266,7 +266,7 @@ fn process_surviving_sigkill_lets_lease_expire() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn processes_surviving_sigkill_let_set_leases_expire() {
     for isolation in isolation_modes() {
         assert_unkillable_process_expires_lease("stuck-set", isolation, true);
@@ -287,7 +287,7 @@ fn job_keeps_exit_code_when_leftover_is_killed() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn lease_is_kept_while_kill_is_not_permitted() {
     if !isolation_modes().contains(&PID_NAMESPACE) {
         return quorate_testkit::not_tested("a command of another user: run as root");

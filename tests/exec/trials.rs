@@ -39,7 +39,7 @@ fn wait_for_unready_reason(agent: &Agent, reason: &str) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn one_crash_fails_revision_and_verdict_outlives_pod() {
     const VERDICT: &str = "in 1 try (exit code 3). `quorate switchover --to 7c9d5b6f4-a` tries it again";
     let fixture = ExecFixture::new(LONG_TTL);
@@ -72,7 +72,7 @@ fn one_crash_fails_revision_and_verdict_outlives_pod() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn status_names_switchover_that_ends_wait_after_cluster_is_set() {
     for (readiness, waits) in [("leader", true), ("candidate", false)] {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -92,7 +92,7 @@ fn status_names_switchover_that_ends_wait_after_cluster_is_set() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn trial_verdict_names_failed_probe_or_hook() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], SLEEP_SCRIPT));
@@ -108,7 +108,7 @@ fn trial_verdict_names_failed_probe_or_hook() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_retries_timed_out_revision() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], SLEEP_SCRIPT));
@@ -132,7 +132,7 @@ fn trials_flag_sets_number_of_attempts_from_one_to_three() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pod_deleted_before_leading_does_not_fail_trial() {
     let fixture = ExecFixture::new(LONG_TTL);
     let old = pod(&fixture, "old", &[SHORT_MIN_READY], NEVER_STOPS_SCRIPT)
@@ -149,13 +149,13 @@ fn pod_deleted_before_leading_does_not_fail_trial() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn revision_has_not_failed_while_old_work_stops() {
     assert_awaited_trial_is_no_failure("ready");
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn revision_has_not_failed_while_unready_old_work_stops() {
     assert_awaited_trial_is_no_failure("starting");
 }
@@ -188,7 +188,7 @@ fn assert_awaited_trial_is_no_failure(old_work: &str) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn trial_timeout_derives_from_proven_startup_time() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = [SHORT_MIN_READY, "--readiness-probe", &file_probe(&fixture, "runs", 1)];
@@ -204,7 +204,7 @@ fn trial_timeout_derives_from_proven_startup_time() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn exit_0_proves_revision_only_after_readiness() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], SLEEP_SCRIPT));
@@ -219,7 +219,7 @@ fn exit_0_proves_revision_only_after_readiness() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn trial_waits_for_probes_of_other_containers() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], SLEEP_SCRIPT));
@@ -237,7 +237,7 @@ fn trial_waits_for_probes_of_other_containers() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn revision_stays_proven_after_crash_with_other_cluster_standby() {
     let fixture = ExecFixture::new(LONG_TTL);
     let crashes_once = "while [ ! -e crash ]; do sleep 0.05; done; rm crash; exit 1";
@@ -258,7 +258,7 @@ fn revision_stays_proven_after_crash_with_other_cluster_standby() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_to_crashing_unproven_revision_fails() {
     let fixture = ExecFixture::new(LONG_TTL);
     // The priority keeps the new revision from asking for a trial itself.
@@ -293,7 +293,7 @@ fn pause_warns_that_rollouts_skip_trials() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn trial_with_limit_moves_only_one_slot() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = [SHORT_MIN_READY, "--limit=2"];
@@ -318,7 +318,7 @@ fn proven_revision_is_persisted_over_corrupt_state_file() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn rollout_trial_counts_even_while_old_revision_restarts_worker() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = [SHORT_MIN_READY, "--on-exit=restart", "--readiness-probe", &file_probe(&fixture, "up", 1)];
@@ -335,7 +335,7 @@ fn rollout_trial_counts_even_while_old_revision_restarts_worker() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn failed_trial_of_election_set_reports_health_check_and_retry_command() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY, "--election=others"], SLEEP_SCRIPT));

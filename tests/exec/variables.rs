@@ -91,7 +91,7 @@ fn help_and_manual_list_every_variable() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn set_raises_open_file_limit_but_not_for_commands() {
     let fixture = ExecFixture::new(LONG_TTL);
     let launch = fixture.launch("one", &[], "ulimit -Sn >>limits; exec sleep 600").election("shard-{1..24}");

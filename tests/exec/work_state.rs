@@ -64,7 +64,7 @@ fn status_and_metrics_show_work_state() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_fails_when_promotion_fails() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = ["--promote=test $QUORATE_IDENTITY = leader || { sleep 3; false; }", "--demote=true"];
@@ -80,7 +80,7 @@ fn switchover_fails_when_promotion_fails() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_waits_for_ready_work_until_timeout() {
     let fixture = ExecFixture::new(LONG_TTL);
     fs::write(fixture.path("leader"), "").unwrap();
@@ -101,7 +101,7 @@ fn switchover_waits_for_ready_work_until_timeout() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn http_switchover_returns_202_while_work_starts() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [leader, _standby] = leader_and_standby(|name| {
@@ -116,7 +116,7 @@ fn http_switchover_returns_202_while_work_starts() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn unready_timeout_hands_over_to_standby() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [leader, standby] = leader_and_standby(|name| {
@@ -134,7 +134,7 @@ fn unready_timeout_hands_over_to_standby() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn unready_job_is_not_handed_over() {
     let fixture = ExecFixture::new(LONG_TTL);
     let never = file_probe(&fixture, "never", 1);
@@ -165,7 +165,7 @@ fn assert_refused(fixture: &ExecFixture, leader: &Agent, election: &str, reason:
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_refuses_holder_of_another_slot() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [leader, _target] = ["leader", "target"].map(|name| {
@@ -178,7 +178,7 @@ fn switchover_refuses_holder_of_another_slot() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_refuses_member_only_for_shard_in_backoff() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = [
@@ -203,7 +203,7 @@ fn switchover_refuses_member_only_for_shard_in_backoff() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_to_leader_ignores_status_of_crashed_namesake() {
     let fixture = ExecFixture::new(LONG_TTL);
     // A real crash would leave a random ID. This one is listed first.

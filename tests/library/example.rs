@@ -117,7 +117,7 @@ fn lock_example_waits_for_holder_and_releases_everywhere() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn shards_example_rebalances_on_join_and_exit() {
     let servers = Servers::warmed_up(3, TTL);
     let mut first = Program::start("shards", &servers);

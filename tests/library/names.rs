@@ -94,7 +94,7 @@ fn released_election_leaves_no_key_or_record() {
 
 /// However many names are released, a voter stores no more than it does for a few thousand.
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn released_names_use_bounded_voter_memory() {
     const NAMES: usize = 20_000;
     const CONNECTIONS: usize = 4;

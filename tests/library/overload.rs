@@ -58,7 +58,7 @@ fn metrics_for(voters: &Voters) -> Metrics {
 }
 
 #[test]
-#[ignore = "needs a quiet machine"]
+#[ignore = "tier 2"]
 fn try_take_burst_needs_one_attempt_per_lock() {
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
@@ -84,7 +84,7 @@ fn try_take_burst_needs_one_attempt_per_lock() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn try_take_burst_survives_process_stall() {
     let servers = Servers::warmed_up(3, TTL);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -104,7 +104,7 @@ fn try_take_burst_survives_process_stall() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn blocked_or_unpolled_lock_waiters_do_not_block_other_locks() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
@@ -128,7 +128,7 @@ fn blocked_or_unpolled_lock_waiters_do_not_block_other_locks() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn nested_lock_request_skips_admission_queue() {
     const TASKS: usize = 400;
     let servers = Servers::warmed_up(3, TTL);
@@ -152,7 +152,7 @@ fn nested_lock_request_skips_admission_queue() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn queue_timeout_reports_overload_unless_voters_are_down() {
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
@@ -178,7 +178,7 @@ fn queue_timeout_reports_overload_unless_voters_are_down() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn waiter_limit_applies_per_lock_name() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
@@ -203,7 +203,7 @@ fn waiter_limit_applies_per_lock_name() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn mass_handover_needs_few_failed_attempts() {
     const ELECTIONS: usize = 150;
     // Its voter timeout outlasts a stall of a second, which would fail all admitted attempts.
@@ -235,7 +235,7 @@ fn mass_handover_needs_few_failed_attempts() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn standbys_queue_during_voter_outage_and_lead_afterwards() {
     const ELECTIONS: usize = 400;
     let servers = Servers::warmed_up(3, TTL);

@@ -40,7 +40,7 @@ fn public_api_matches_snapshot() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn all_types_in_public_api_are_exported() {
     let exported = exported();
     let own: BTreeSet<_> = exported.values().flatten().cloned().collect();

@@ -136,7 +136,7 @@ fn invalid_set_settings_are_rejected_with_remedy() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn hundreds_of_elections_are_handed_over_on_exit() {
     const MANY: usize = 200;
     // Nobody here waits for a lease to expire.

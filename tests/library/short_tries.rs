@@ -93,7 +93,7 @@ fn first_try_after_ttl_succeeds_on_crashed_holders_host() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn job_on_other_host_resumes_wait_of_previous_job() {
     // The first job has to find the lease key.
     const TTL: Duration = Duration::from_secs(8);
@@ -127,7 +127,7 @@ fn job_on_other_host_resumes_wait_of_previous_job() {
 /// The job's turn in the queue comes at about the moment at which it gives up, so a single try would seldom
 /// show a fault.
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn skipped_job_always_logs_retry_time() {
     const TTL: Duration = Duration::from_mins(1);
     let servers = Servers::warmed_up(3, TTL);
@@ -153,7 +153,7 @@ fn on_unused_servers(count: usize, succeeds_without_wait: impl Fn(&[(&str, Strin
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn first_job_on_unused_servers_does_not_wait() {
     on_unused_servers(3, |urls| {
         for command in ["status", "check"] {
@@ -165,7 +165,7 @@ fn first_job_on_unused_servers_does_not_wait() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn first_lock_on_unused_servers_skips_ttl_wait() {
     on_unused_servers(5, |urls| {
         let lock = Voters::new(urls.iter().cloned()).unwrap().lock("first").ttl(TTL);

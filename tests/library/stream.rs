@@ -83,7 +83,7 @@ fn wait_until_balanced(consumers: &mut [&mut Consumer]) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn stream_example_handles_messages_once_in_order_under_faults() {
     let servers = Servers::warmed_up(3, TTL);
     let mut stream = Stream { server: Version::Redis70.start(), written: 0 };

@@ -20,7 +20,7 @@ fn connect(server: &LocalServer, trust: TrustServers) -> Voters {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn trust_all_grants_lock_immediately_after_data_loss() {
     for version in [Version::Redis62, Version::Redis70, Version::Valkey81] {
         let server = without_info(version);
@@ -42,7 +42,7 @@ fn trust_all_grants_lock_immediately_after_data_loss() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn trust_data_elects_without_info_and_rejects_other_modes() {
     let server = without_info(Version::Valkey81);
     block_on(async {

@@ -9,7 +9,7 @@ const MAKEFILE: &str = "\
 TESTS ?=
 FULL ?=
 LANDING_STAGES = lint deny test test-chart test-go
-FULL_STAGES = test-more
+FULL_STAGES = test-release
 $(LANDING_STAGES) $(FULL_STAGES):
 \t@printf '$@$(TESTS)$(FULL:yes=+) ' >>../ran; [ ! -e ../$@.sh ] || sh ../$@.sh
 ";
@@ -35,7 +35,7 @@ fn assert_ci_run(checkout: &Checkout, line: &str, passes: bool, stages: &str) ->
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn passed_stage_is_skipped_only_with_unchanged_inputs() {
     let checkout = repository();
     assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
@@ -47,7 +47,7 @@ fn passed_stage_is_skipped_only_with_unchanged_inputs() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn changes_are_detected_despite_nested_repository_or_stale_lock() {
     let checkout = repository();
     assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
@@ -56,7 +56,7 @@ fn changes_are_detected_despite_nested_repository_or_stale_lock() {
 }
 
 #[test]
-#[ignore = "needs make"]
+#[ignore = "tier 2"]
 fn ci_aborts_if_files_cannot_be_listed() {
     let checkout = repository();
     assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
@@ -64,7 +64,7 @@ fn ci_aborts_if_files_cannot_be_listed() {
 }
 
 #[test]
-#[ignore = "needs make"]
+#[ignore = "tier 2"]
 fn ci_adds_no_files_to_git_directory() {
     let checkout = repository();
     let before = checkout.run("find .git -type f");
@@ -73,7 +73,7 @@ fn ci_adds_no_files_to_git_directory() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn failed_run_resumes_at_failed_stage() {
     let checkout = repository();
     assert_ci_run(&checkout, "echo 'exit 1' >../test-go.sh; .ci/run", false, ALL_STAGES);
@@ -81,7 +81,7 @@ fn failed_run_resumes_at_failed_stage() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn stage_fails_on_skipped_case_or_changed_file() {
     let checkout = repository();
     assert_ci_run(
@@ -95,7 +95,7 @@ fn stage_fails_on_skipped_case_or_changed_file() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn hosted_workflow_fails_if_test_could_not_try_its_case() {
     let workflow: serde_json::Value =
         serde_yaml::from_str(include_str!("../../.github/workflows/test.yaml")).unwrap();
@@ -105,13 +105,13 @@ fn hosted_workflow_fails_if_test_could_not_try_its_case() {
     let step = step.replace("sudo --preserve-env ", "");
 
     let checkout = repository();
-    assert_ci_run(&checkout, &format!("export TARGET=test-more FULL=yes\n{step}"), true, "test-more+");
+    assert_ci_run(&checkout, &format!("export TARGET=test-release FULL=yes\n{step}"), true, "test-release+");
     checkout.run("echo 'mkdir -p target; echo a case >target/not-tested' >../test-go.sh");
     assert_ci_run(&checkout, &format!("export TARGET=test-go FULL=\n{step}"), false, "test-go");
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn background_proof_stage_runs_once_and_can_fail() {
     let checkout = repository();
     let makefile = MAKEFILE.replace("test-go", "test-proof spin");
@@ -126,25 +126,25 @@ fn background_proof_stage_runs_once_and_can_fail() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn full_run_resumes_independently_of_default_run() {
     let checkout = repository();
     assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
     assert_ci_run(&checkout, ".ci/run --all deny test-go", true, "deny+ test-go+");
-    let failing = "echo 'exit 1' >../test-more.sh; .ci/run --all";
-    assert_ci_run(&checkout, failing, false, "lint+ test+ test-chart+ test-more+");
-    assert_ci_run(&checkout, "rm ../test-more.sh; .ci/run --all", true, "lint+ test+ test-more+");
+    let failing = "echo 'exit 1' >../test-release.sh; .ci/run --all";
+    assert_ci_run(&checkout, failing, false, "lint+ test+ test-chart+ test-release+");
+    assert_ci_run(&checkout, "rm ../test-release.sh; .ci/run --all", true, "lint+ test+ test-release+");
     assert_ci_run(&checkout, "touch ../ran; .ci/run misspelt", false, "");
 }
 
 #[test]
-#[ignore = "needs make"]
+#[ignore = "tier 2"]
 fn environment_variables_do_not_change_test_selection() {
     assert_ci_run(&repository(), "TESTS=none FULL=yes MAKEFLAGS=-n .ci/run", true, ALL_STAGES);
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn summary_shows_cpu_time_per_stage() {
     let busy = "echo '(ulimit -t 2; while :; do :; done) || :' >../test-go.sh; .ci/run";
     let summary = assert_ci_run(&repository(), busy, true, ALL_STAGES);
@@ -154,7 +154,7 @@ fn summary_shows_cpu_time_per_stage() {
 }
 
 #[test]
-#[ignore = "needs make"]
+#[ignore = "tier 2"]
 fn failed_stage_log_survives_checkout_removal() {
     let checkout = repository();
     let summary = assert_ci_run(
@@ -169,7 +169,7 @@ fn failed_stage_log_survives_checkout_removal() {
 }
 
 #[test]
-#[ignore = "needs make"]
+#[ignore = "tier 2"]
 fn leaked_process_does_not_block_ci() {
     let checkout = repository();
     checkout.run("echo 'sleep 60 & echo $! >../pid; exit 1' >../test-go.sh");

@@ -1,4 +1,4 @@
-//! Which tests the targets select, with the real Makefile and profiles on a small workspace.
+//! Which tests the targets select, with the real Makefile on a small workspace.
 
 use std::fs;
 use std::path::Path;
@@ -9,31 +9,25 @@ use crate::Checkout;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
-/// The profile of a landing leaves out the module `campaigns`.
 const TESTS: &str = r#"
 fn note() { std::fs::write(format!("ran/{}", std::thread::current().name().unwrap()), "").unwrap(); }
 #[test] fn first() { note(); assert!(std::env::var("BROKEN").is_err(), "two lead"); }
-#[test] #[ignore = "any words"] fn slow() { note() }
+#[test] #[ignore = "tier 2"] fn slow() { note() }
+#[test] #[ignore = "tier 3: needs more"] fn slow_and_long() { note() }
 mod campaigns {
     #[test] fn first() { super::note() }
-    #[test] #[ignore = "slow"] fn long() { super::note() }
-}
-mod upgrade {
-    #[test] #[ignore = "needs a release"] fn last() { super::note() }
+    #[test] #[ignore = "any words"] #[should_panic] fn slow() { super::note(); panic!() }
+    #[test] #[ignore = "tier 3"] fn long() { super::note() }
 }
 "#;
 
-/// The test workspace has each package and test program that a profile may name, because nextest refuses
-/// unknown ones.
 fn workspace() -> Checkout {
-    let checkout = Checkout::with(&["Makefile", ".config/nextest.toml", "scripts/bounded.sh"]);
-    checkout.run(&format!(
-        r#"mkdir -p bin src sim/src tests; touch src/lib.rs sim/src/lib.rs
-        for folder in '{ROOT}'/tests/*/; do touch "tests/$(basename "$folder").rs"; done
+    let checkout = Checkout::with(&["Makefile", "scripts/bounded.sh", "scripts/tier-2.sh"]);
+    checkout.run(
+        r#"mkdir -p bin src tests; touch src/lib.rs
         for name in tools dependencies released; do ln -s /bin/true scripts/$name.sh; done
-        echo 'package = {{ name = "quorate-sim", edition = "2024" }}' >sim/Cargo.toml
-        printf '%s\n' 'package = {{ name = "quorate", edition = "2024" }}' 'workspace.members = ["sim"]' >Cargo.toml"#
-    ));
+        echo 'package = { name = "quorate", edition = "2024" }' >Cargo.toml"#,
+    );
     fs::write(checkout.path("tests/agent.rs"), TESTS).unwrap();
     run(&checkout, "cargo generate-lockfile").unwrap();
     checkout
@@ -47,14 +41,14 @@ fn run(checkout: &Checkout, line: &str) -> Result<String, String> {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn make_targets_select_expected_test_tiers() {
     let checkout = workspace();
     for (target, names) in [
         ("test", "campaigns::first first"),
-        ("test-slow", "slow"),
-        ("test-upgrades", "upgrade::last"),
-        ("test-more SIM_TESTS=", "campaigns::long"),
+        ("test-slow", "campaigns::slow slow"),
+        ("test-slow TESTS=campaigns", "campaigns::slow"),
+        ("test-slow FULL=yes SIM_TESTS=", "campaigns::long campaigns::slow slow slow_and_long"),
     ] {
         run(&checkout, &format!("make {target}")).unwrap();
         assert_eq!(checkout.run("ls ran | xargs").trim(), names, "{target}");
@@ -63,7 +57,7 @@ fn make_targets_select_expected_test_tiers() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn make_test_lists_only_failed_tests() {
     let checkout = workspace();
     checkout.run("ln -s /bin/false bin/cargo-nextest");

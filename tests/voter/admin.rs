@@ -130,7 +130,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    #[ignore = "takes long"]
+    #[ignore = "tier 3"]
     async fn hundred_thousand_names_are_removed_without_blocking_server(version) {
         let fixture = VoterFixture::joined(version).await;
         let fill = "for i = ARGV[1] + 1, ARGV[1] + 10000 do redis.call('HSET', KEYS[1], '=name-' .. i, '2 0 ' .. i .. ' 1000 quorate:1 {}') end";

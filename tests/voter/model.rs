@@ -544,38 +544,38 @@ fn assert_model_matches_script(version: Version, trust: TrustServers) {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn model_matches_script_on_redis_6_2() {
     assert_model_matches_script(Version::Redis62, TrustServers::None);
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn model_matches_script_on_redis_7_0() {
     assert_model_matches_script(Version::Redis70, TrustServers::None);
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn model_matches_script_on_valkey_8_1() {
     assert_model_matches_script(Version::Valkey81, TrustServers::None);
 }
 
 #[test]
-#[ignore = "needs the simulated server"]
+#[ignore = "tier 3: needs the simulated server"]
 fn model_matches_script_on_simulated_server() {
     assert_model_matches_script(Version::Simulated, TrustServers::None);
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn model_matches_script_in_trust_mode_data() {
     assert_model_matches_script(Version::Redis62, TrustServers::Data);
     assert_model_matches_script(Version::Valkey81, TrustServers::Data);
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn model_matches_script_in_trust_mode_all() {
     assert_model_matches_script(Version::Redis62, TrustServers::All);
     assert_model_matches_script(Version::Redis70, TrustServers::All);

@@ -91,7 +91,7 @@ impl Bounds {
         ONE_TO_THREE,
         THREE_TO_ONE,
     ];
-    /// What `make exhaustive` adds.
+    /// What `cargo proof exhaustive` adds.
     pub const SLOW: [Self; 2] = [
         ONE_TO_THREE.without_stale().forgotten(),
         Self { gone: "c", ..Self::of("a,b,c", "a,b,d").without_loss() },

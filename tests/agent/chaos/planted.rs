@@ -22,19 +22,19 @@ fn assert_detected(test: &str, bug: &str, violation: &str) {
 }
 
 #[test]
-#[ignore = "needs network namespaces"]
+#[ignore = "tier 3: needs network namespaces"]
 fn chaos_detects_overlong_validity() {
     assert_detected("chaos_detects_overlong_validity", "PLANTED_VALIDITY_TOO_LONG", validity::VIOLATION);
 }
 
 #[test]
-#[ignore = "needs network namespaces"]
+#[ignore = "tier 3: needs network namespaces"]
 fn chaos_detects_flapping_readiness() {
     assert_detected("chaos_detects_flapping_readiness", "PLANTED_READINESS_FLAPS", readiness::VIOLATION);
 }
 
 #[test]
-#[ignore = "needs network namespaces"]
+#[ignore = "tier 3: needs network namespaces"]
 fn chaos_detects_standbys_that_stop_campaigning() {
     assert_detected(
         "chaos_detects_standbys_that_stop_campaigning",

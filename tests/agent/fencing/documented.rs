@@ -58,7 +58,7 @@ fn file_example_output_matches_guide() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL"]
+#[ignore = "tier 3: needs PostgreSQL"]
 fn postgresql_claim_succeeds_after_leader_is_cut_off_in_transaction() {
     let guide = fs::read_to_string("docs/libraries/fencing.md").unwrap();
     let sql = |start: &str, term: &str| {
@@ -82,7 +82,7 @@ fn postgresql_claim_succeeds_after_leader_is_cut_off_in_transaction() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL"]
+#[ignore = "tier 3: needs PostgreSQL"]
 fn postgresql_payment_with_idempotency_key_is_stored_once() {
     let guide = fs::read_to_string("docs/libraries/fencing.md").unwrap();
     let pay = guide[guide.find("CREATE TABLE IF NOT EXISTS payment").unwrap()..].split('`').next().unwrap();

@@ -28,7 +28,7 @@ fn removes_label(write: &Request) -> bool {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn hung_api_server_delays_neither_election_nor_release() {
     let voters = Voters::warmed_up(3, TTL);
     let api_server = MockApiServer::new(|_| None);
@@ -53,7 +53,7 @@ fn hung_api_server_delays_neither_election_nor_release() {
 
 /// Reading the token can hang on an unreachable network file system.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn hung_token_read_blocks_neither_election_nor_exit() {
     let voters = Voters::warmed_up(3, TTL);
     let api_server = MockApiServer::new(pod_handler());
@@ -235,7 +235,7 @@ fn failed_command_emits_kubernetes_event() {
 
 /// The pod outlives the process, and no other candidate may be there to remove the label.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn exit_waits_for_slow_label_removal_after_lease_release() {
     let voters = Voters::warmed_up(3, TTL);
     let mut pod = pod_handler();

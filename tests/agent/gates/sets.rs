@@ -57,7 +57,7 @@ fn set_emits_events_per_election_but_one_per_outage() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn large_set_suppresses_and_counts_excess_events() {
     let voters = Voters::warmed_up(3, TTL);
     let server = api_server();

@@ -139,7 +139,7 @@ fn edited(mut text: Vec<u8>, edits: &[Edit]) -> Vec<u8> {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn mutated_configs_load_or_are_rejected_promptly() {
     let directory = tempfile::tempdir().unwrap();
     let corpus = corpus().into_iter().filter(|text| text.len() < 4096).collect::<Vec<_>>();

@@ -73,7 +73,7 @@ fn oversized_or_malformed_requests_are_rejected() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn slow_clients_do_not_affect_leadership() {
     allow_many_descriptors();
     let voters = Voters::warmed_up(3, TTL);
@@ -112,7 +112,7 @@ fn slow_clients_do_not_affect_leadership() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn non_reading_clients_do_not_affect_leadership() {
     let voters = Voters::warmed_up(3, TTL);
     let leader = leader(&voters);

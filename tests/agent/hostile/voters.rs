@@ -130,7 +130,7 @@ async fn assert_silent_within_timeout(voter: &Voter, what: &[u8]) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn garbage_voter_response_counts_as_no_response() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let config = Config { cases: CASES, failure_persistence: None, ..Config::default() };
@@ -147,7 +147,7 @@ fn garbage_voter_response_counts_as_no_response() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn leader_tolerates_two_hostile_voters_of_five() {
     let flood = [b"$999999999999\r\n".to_vec(), vec![b'x'; 64 * 1024]].concat();
     let pairs: [[(Misbehaviour, &[u8]); 2]; 2] = [

@@ -90,7 +90,7 @@ fn stored_note_names(server: &LocalServer) -> BTreeSet<String> {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn leader_migrates_last_hundred_legacy_history_entries() {
     let voters = Voters::warmed_up(3, TTL);
     let note = |term: usize| {
@@ -113,7 +113,7 @@ fn leader_migrates_last_hundred_legacy_history_entries() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn last_hundred_leaderships_survive_minority_data_loss() {
     let mut voters = Voters::warmed_up(3, TTL);
     let candidate = |number| Launch::new(&format!("agent-{number}"), voters.urls(), TTL).start();

@@ -32,7 +32,7 @@ fn legacy_client_results(agent: &Agent) -> [String; 2] {
 }
 
 #[test]
-#[ignore = "needs curl"]
+#[ignore = "tier 3: needs curl"]
 fn leader_elector_clients_and_metric_readers_work_unchanged() {
     let voters = Voters::warmed_up(3, TTL);
     let one = Launch::new("one", voters.urls(), TTL).start();
@@ -49,7 +49,7 @@ fn leader_elector_clients_and_metric_readers_work_unchanged() {
 }
 
 #[test]
-#[ignore = "needs curl"]
+#[ignore = "tier 3: needs curl"]
 fn leader_name_is_served_when_exec_starts_worker() {
     let voters = Voters::warmed_up(3, TTL);
     let work = ["sh", "-c", r#"curl --silent --fail "http://$QUORATE_ADDRESS/" | grep --quiet '"one"'"#];

@@ -44,7 +44,7 @@ fn crash(agent: Agent) -> TcpSocket {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_explains_reserved_name() {
     let voters = Voters::warmed_up(1, TTL);
     crate::reserved::reserve(&voters, "orders");
@@ -58,7 +58,7 @@ fn page_explains_reserved_name() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_shows_leader_and_voters_and_follows_handover() {
     let voters = Voters::warmed_up(3, TTL);
     let one = Launch::new("one", voters.urls(), TTL).start();
@@ -114,7 +114,7 @@ fn page_shows_leader_and_voters_and_follows_handover() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_shows_unready_work() {
     let voters = Voters::warmed_up(3, TTL);
     let never = r#"--readiness-probe={"exec": {"command": ["false"]}}"#;
@@ -127,7 +127,7 @@ fn page_shows_unready_work() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_shows_exit_code_of_failed_command() {
     let voters = Voters::warmed_up(3, TTL);
     let one = Launch::exec("one", voters.urls(), TTL, &[], &["sh", "-c", "sleep 600 & exit 3"]).start();
@@ -167,7 +167,7 @@ fn assert_history_has_one_line_per_row(page: &mut Browser, mut status: Value) {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_fits_all_viewports_and_escapes_html() {
     const ATTACK: &str = "<img src=x>";
     let voters = Voters::warmed_up(3, TTL);
@@ -258,7 +258,7 @@ fn assert_fits_all_viewports(page: &mut Browser, name: &str) {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn set_row_links_to_election_page() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("orders-1", voters.urls(), TTL).election("a&b #{0..2}").start();
@@ -274,7 +274,7 @@ fn set_row_links_to_election_page() {
 
 /// The document is that of docs/reference/http-api.md.
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn set_page_has_filterable_table() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("orders-1", voters.urls(), TTL).start();
@@ -317,7 +317,7 @@ fn set_page_has_filterable_table() {
 
 /// The voters are marked by hand, because the command stays at no stage for long.
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_status_and_metrics_follow_voter_change() {
     let mut former = Voters::warmed_up(3, TTL);
     let present = Voters::new(3);

@@ -66,7 +66,7 @@ fn mistyped_role_is_refused_and_other_parameters_are_ignored() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn required_quorum_fails_six_ttls_after_voters_are_killed() {
     const TTL: Duration = Duration::from_secs(2);
     const PATH: &str = "/readyz?quorum=required";

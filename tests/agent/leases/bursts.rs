@@ -37,7 +37,7 @@ impl Drop for MemoryLimit {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn agent_refuses_leases_beyond_memory_limit() {
     let Some(limit) = MemoryLimit::new(MEMORY) else {
         return not_tested("a limit of memory: run as root on a host with the memory controller of cgroups");

@@ -88,7 +88,7 @@ fn delete_takes_effect_after_client_disconnects() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn request_cancelled_at_any_moment_leaves_name_free() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));

@@ -132,7 +132,7 @@ fn agent_keeps_lease_exclusive_after_voter_data_loss() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn idle_agent_reports_voter_data_loss_once() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let a = Host::new("a", &voters, SHORT_TTL);

@@ -56,7 +56,7 @@ fn holder_query_fails_on_bad_input_or_unreachable_voters() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn agent_warns_once_when_other_namespace_holds_unshared_lease() {
     const WARNING: &str = "a pod of another namespace holds this name";
     let voters = Voters::warmed_up(3, TTL);

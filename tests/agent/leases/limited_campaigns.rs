@@ -33,7 +33,7 @@ fn wait_for_refusal(host: &Host, code: &str, words: &str) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn timed_out_campaign_reports_cause_and_never_wins() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
@@ -89,7 +89,7 @@ fn repeated_short_campaigns_trigger_failback() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_reaches_retrying_client() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b, c] = ["a", "b", "c"].map(|identity| Host::new(identity, &voters, TTL));

@@ -35,7 +35,7 @@ pub fn is_eligible(voters: &Voters, identity: &str) -> bool {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn resign_waits_for_drain_and_blocks_next_local_client() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
@@ -69,7 +69,7 @@ fn delete_waits_for_verify_promise() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_picks_agent_and_is_recorded_in_history() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b, c] = ["a", "b", "c"].map(|identity| Host::new(identity, &voters, TTL));

@@ -32,7 +32,7 @@ fn newcomer_on_promoted_replica_waits_until_old_server_stops() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn one_leads_when_old_server_is_demoted_later() {
     side_by_side([Target::Replica, Target::Empty], |target| {
         let mut fixture = Fixture::new(target);
@@ -49,7 +49,7 @@ fn one_leads_when_old_server_is_demoted_later() {
 
 /// The new server can then grant at once.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn newcomer_waits_on_server_that_others_have_begun_to_use() {
     side_by_side([Target::Replica, Target::Empty], |target| {
         let mut fixture = Fixture::new(target);
@@ -63,7 +63,7 @@ fn newcomer_waits_on_server_that_others_have_begun_to_use() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn exec_starts_no_second_worker() {
     let mut fixture = Fixture::new(Target::Replica);
     let starts = fixture.old.directory().join("starts");
@@ -80,7 +80,7 @@ fn exec_starts_no_second_worker() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn each_election_of_set_keeps_one_leader() {
     let mut fixture = Fixture::new(Target::Replica);
     fixture.elections = (0..4).map(|number| format!("shard-{number}")).collect();
@@ -108,7 +108,7 @@ fn each_election_of_set_keeps_one_leader() {
 
 /// As in a rollout. The leader's successor is on the old server, and must take over the reservation.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn one_leads_while_all_candidates_are_replaced() {
     side_by_side([Target::Replica, Target::Empty], |target| {
         let mut fixture = Fixture::new(target);
@@ -132,7 +132,7 @@ fn one_leads_while_all_candidates_are_replaced() {
 /// The copy has the lease of the predecessor. A successor that took it for a live holder would follow, and free the
 /// old server for the late standby.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn successor_stays_after_handover_next_to_trusted_copy() {
     let mut fixture = Fixture::unused(Target::Replica, Version::Redis70);
     fixture.environment.push(("QUORATE_TRUST_SERVERS", "data"));

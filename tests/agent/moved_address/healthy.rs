@@ -57,7 +57,7 @@ fn complaints(agent: &Agent) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn checks_go_unnoticed_whatever_happens_to_new_connections() {
     let rows = [
         Setup::Plain,
@@ -105,7 +105,7 @@ fn checks_go_unnoticed_whatever_happens_to_new_connections() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn data_loss_is_not_taken_for_move() {
     side_by_side([DataLoss::Flush, DataLoss::BriefRestart, DataLoss::Backup], |loss| {
         // A recovery has a twentieth of the TTL, also on a busy machine.
@@ -130,7 +130,7 @@ fn data_loss_is_not_taken_for_move() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn reset_is_not_taken_for_move_by_idle_agent() {
     let fixture = Fixture::new(Target::Empty);
     let agent = fixture.configure(Launch::agent("idle", [("a", fixture.address.url())], TTL)).start();
@@ -150,7 +150,7 @@ fn reset_is_not_taken_for_move_by_idle_agent() {
 
 /// Each of several voters is checked once a minute.
 #[test]
-#[ignore = "waits for a minute"]
+#[ignore = "tier 3"]
 fn change_of_voters_is_not_taken_for_move() {
     let former = Voters::warmed_up(1, TTL);
     let added = Voters::new(2);

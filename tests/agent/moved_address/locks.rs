@@ -35,7 +35,7 @@ fn assert_refused_while_held(held: &mut Lease, other: &Client, duration: Duratio
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn held_lock_is_refused_on_new_server_until_released() {
     side_by_side([Target::Replica, Target::Empty], |target| {
         let fixture = Fixture::new(target);
@@ -60,7 +60,7 @@ fn held_lock_is_refused_on_new_server_until_released() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn idle_agent_follows_when_it_asks_for_lock_held_on_new_server() {
     side_by_side([Target::Replica, Target::Empty], |target| {
         let fixture = Fixture::new(target);
@@ -84,7 +84,7 @@ fn idle_agent_follows_when_it_asks_for_lock_held_on_new_server() {
 
 /// The agent on the old server follows with a short lock, and that ends its long lock, too.
 #[test]
-#[ignore = "waits for a minute"]
+#[ignore = "tier 3"]
 fn short_locks_on_both_servers_never_overlap_and_end_on_new_server() {
     let fixture = Fixture::new(Target::Replica);
     let (former, client) = start_agent(&fixture, "former");
@@ -121,7 +121,7 @@ fn short_locks_on_both_servers_never_overlap_and_end_on_new_server() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 async fn library_reserves_all_names_of_two_key_prefixes() {
     const LOCKS: [(&str, &str); 3] =
         [("quorate", "invoices"), ("quorate", "mails"), ("quorate:shop", "stock")];

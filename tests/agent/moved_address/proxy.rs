@@ -63,7 +63,7 @@ fn log_in(port: u16) -> io::Result<TcpStream> {
 
 /// The leader's own reservation must not block it or the others once its open connection leads there, too.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn one_leads_after_proxy_moves_open_connections_too() {
     let rows = [(Target::Replica, "none"), (Target::Empty, "none"), (Target::Replica, "data")];
     side_by_side(rows, |(target, trust)| {

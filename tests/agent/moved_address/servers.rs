@@ -23,20 +23,20 @@ fn assert_move_is_safe_on(version: Version) {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn redis_6_2() {
     assert_move_is_safe_on(Version::Redis62);
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn valkey_8_1() {
     assert_move_is_safe_on(Version::Valkey81);
 }
 
 /// A check gets a quarter of the TTL at first, and the name service alone may take longer.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn name_is_reserved_although_connecting_is_slow() {
     let mut fixture = Fixture::new(Target::Empty);
     fixture.elect();
@@ -48,7 +48,7 @@ fn name_is_reserved_although_connecting_is_slow() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn name_is_reserved_on_full_servers() {
     let mut fixture = Fixture::new(Target::Replica);
     fixture.elect();
@@ -60,7 +60,7 @@ fn name_is_reserved_on_full_servers() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn name_is_reserved_on_sharded_database() {
     side_by_side([Target::Replica, Target::Empty], |target| {
         let mut fixture = Fixture::unused(target, Version::Redis70);
@@ -78,7 +78,7 @@ fn name_is_reserved_on_sharded_database() {
 
 /// A managed service closes a connection when the token of its latest login expires.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn kept_connection_logs_in_with_each_new_password() {
     let mut fixture = Fixture::new(Target::Empty);
     fixture.elect();
@@ -105,7 +105,7 @@ fn kept_connection_logs_in_with_each_new_password() {
 }
 
 #[test]
-#[ignore = "needs the last release"]
+#[ignore = "tier 3: needs the last release"]
 fn candidates_of_last_release_stay_standbys_on_both_servers() {
     let Some(released) = released_program() else { return };
     let mut fixture = Fixture::new(Target::Replica);
@@ -121,7 +121,7 @@ fn candidates_of_last_release_stay_standbys_on_both_servers() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn check_logs_in_with_the_last_readable_password() {
     let mut fixture = Fixture::new(Target::Empty);
     fixture.start("leader");
@@ -136,7 +136,7 @@ fn check_logs_in_with_the_last_readable_password() {
 
 /// Thousands of holders want more turns than there are, and each must reserve its name within a TTL.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn holder_needs_no_turn_once_another_has_found_the_move() {
     let mut fixture = Fixture::new(Target::Empty);
     fixture.elect();

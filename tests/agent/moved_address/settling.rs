@@ -17,7 +17,7 @@ enum Standby {
 }
 
 #[test]
-#[ignore = "waits for a minute"]
+#[ignore = "tier 2"]
 fn leader_follows_after_a_minute_if_candidate_waits_on_new_server() {
     let rows = [
         (Target::Replica, Standby::OnTime, "continue"),
@@ -64,7 +64,7 @@ enum Reason {
 }
 
 #[test]
-#[ignore = "waits for a minute"]
+#[ignore = "tier 3"]
 fn leader_stays_beyond_a_minute_if_following_is_needless_or_unsafe() {
     side_by_side(
         [Reason::NobodyStarts, Reason::OnlyAnotherElectionStarts, Reason::ServerIsOlder],
@@ -105,7 +105,7 @@ fn leader_stays_beyond_a_minute_if_following_is_needless_or_unsafe() {
 
 /// On a server without a floor, a follower that remembers terms would halt.
 #[test]
-#[ignore = "waits for a minute"]
+#[ignore = "tier 3"]
 fn grant_does_not_follow_to_unused_server_under_halt() {
     let mut fixture = Fixture::new(Target::Empty);
     fixture.environment.push(("QUORATE_ON_EPOCH_RESET", "halt"));
@@ -127,7 +127,7 @@ fn grant_does_not_follow_to_unused_server_under_halt() {
 
 /// A candidate that has started meanwhile is left on the wrong server, and must come back without leading there.
 #[test]
-#[ignore = "waits for a minute"]
+#[ignore = "tier 3"]
 fn undone_move_stops_nothing_and_its_reservation_ends() {
     side_by_side([false, true], |has_newcomer| {
         let mut fixture = Fixture::new(Target::Empty);

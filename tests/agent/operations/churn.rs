@@ -82,7 +82,7 @@ fn rollout_with_pinned_revision_is_not_churn() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn restart_loop_counts_as_churn_even_after_history_loss() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let restart = |agent: Agent, _| {
@@ -102,7 +102,7 @@ fn restart_loop_counts_as_churn_even_after_history_loss() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn nine_replaced_containers_count_as_churn() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let start = |number| wait_until_leading(candidate(&format!("container{number}"), &voters, LONG_TTL));
@@ -118,7 +118,7 @@ fn nine_replaced_containers_count_as_churn() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn crashes_count_as_churn_without_history_access() {
     let voters = Voters::warmed_up(3, TTL);
     let first = wait_until_leading(without_history("a", &voters).start());
@@ -132,7 +132,7 @@ fn crashes_count_as_churn_without_history_access() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn a_passive_cluster_reports_no_churn() {
     let voters = Voters::warmed_up(3, TTL);
     let pod = |name, cluster| Launch::new(name, voters.urls(), TTL).environment("QUORATE_CLUSTER", cluster);
@@ -150,7 +150,7 @@ fn a_passive_cluster_reports_no_churn() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn dead_agent_client_counts_as_churn() {
     let voters = Voters::warmed_up(3, TTL);
     let folder = tempfile::tempdir().unwrap();

@@ -33,7 +33,7 @@ fn run_for_election(election: &str, voters: &Voters, words: &[&str]) -> CliOutpu
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn resumed_pauses_neither_block_requests_nor_evict_pauses() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     assert_eq!(run_for_election("reports", &voters, &["pause", "--for=1h"]).code, Some(0));
@@ -53,7 +53,7 @@ fn resumed_pauses_neither_block_requests_nor_evict_pauses() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_limit_still_allows_extension_and_switchover() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     prepend_notes(

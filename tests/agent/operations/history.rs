@@ -24,7 +24,7 @@ fn wait_until_in_history(voters: &Voters, agent: &Agent) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn history_lists_end_time_and_reason_per_leadership() {
     let voters = Voters::warmed_up(3, TTL);
     assert_eq!(quorate("history", &voters, &[]).out, "the voters have no leadership on record\n");
@@ -82,7 +82,7 @@ fn history_lists_end_time_and_reason_per_leadership() {
 
 /// The former leader records the switchover when its successor already leads.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_is_never_recorded_as_expired() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
@@ -108,7 +108,7 @@ fn switchover_is_never_recorded_as_expired() {
 
 /// Else the history would show two leaders at once.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn suspended_leader_does_not_overlap_successor_in_history() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
@@ -147,7 +147,7 @@ fn late_end_reason_reaches_all_candidates() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn candidate_restores_history_after_voter_data_loss() {
     let mut voters = Voters::warmed_up(3, TTL);
     let [a, b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
@@ -164,7 +164,7 @@ fn candidate_restores_history_after_voter_data_loss() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn history_survives_voter_restarts_during_pause() {
     let mut voters = Voters::warmed_up(3, TTL);
     let [a, _b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);

@@ -30,7 +30,7 @@ fn commands_reject_misnamed_voters_without_writing() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn resume_and_pause_all_warn_about_unused_voters() {
     let voters = Voters::new(3);
     for (command, more) in [("resume", &[][..]), ("pause", &["--all", "--for", "1m"])] {
@@ -40,7 +40,7 @@ fn resume_and_pause_all_warn_about_unused_voters() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_losing_quorum_warns_work_may_still_run() {
     let mut voters = Voters::warmed_up(3, LONG_TTL);
     let (worker, _directory) = start_slow_stopping_leader("worker", &voters, LONG_TTL);

@@ -17,7 +17,7 @@ use super::{
 };
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_stops_all_clusters_shows_reason_and_expires() {
     const TTL: Duration = Duration::from_secs(5);
     const REQUEST_TTL: Duration = Duration::from_secs(15);
@@ -96,7 +96,7 @@ fn quorate_job(voters: &Voters) -> (Option<i32>, String) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_survives_candidate_and_rolling_voter_restarts() {
     let mut voters = Voters::warmed_up(3, TTL);
     let first = candidate("first", &voters, TTL);
@@ -134,7 +134,7 @@ fn pause_survives_candidate_and_rolling_voter_restarts() {
 
 /// Otherwise the work would briefly start on a standby.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn standby_notified_late_of_pause_does_not_lead() {
     const TTL: Duration = Duration::from_secs(10);
     let voters = Voters::warmed_up(3, TTL);
@@ -189,7 +189,7 @@ fn pause_resumed_before_work_stops_exits_75() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_that_expires_while_nobody_leads_exits_75() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     // The command needs more than five round trips.
@@ -291,7 +291,7 @@ fn dry_run_or_rejected_pause_writes_nothing() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn pause_all_ends_only_with_resume_all() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let agents = ["orders", "reports"]

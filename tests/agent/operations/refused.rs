@@ -35,7 +35,7 @@ fn assert_switchover_refused(voters: &Voters, leader: &Agent, to: &str, reasons:
 
 /// A candidate with high latency would lose its leases.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_to_high_latency_candidate_is_refused() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let leader = candidate("leader", &voters, LONG_TTL);
@@ -65,7 +65,7 @@ fn switchover_to_high_latency_candidate_is_refused() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_to_unhealthy_candidate_is_refused() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let leader = candidate("leader", &voters, LONG_TTL);
@@ -92,7 +92,7 @@ fn switchover_to_unhealthy_candidate_is_refused() {
 
 /// The user can still see who leads.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn read_only_user_cannot_pause_or_switch_over() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [leader, _standby] = start_leader_and_standbys(&voters, LONG_TTL, ["leader", "standby"]);
@@ -110,7 +110,7 @@ fn read_only_user_cannot_pause_or_switch_over() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_to_unknown_resigned_or_paused_candidate_is_refused() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
@@ -130,7 +130,7 @@ fn switchover_to_unknown_resigned_or_paused_candidate_is_refused() {
 
 /// The candidate's last heartbeat stays at the voters for a while.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_to_unresponsive_candidate_is_refused() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
@@ -144,7 +144,7 @@ fn switchover_to_unresponsive_candidate_is_refused() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_that_could_evict_pause_is_refused() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, _b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
@@ -169,7 +169,7 @@ fn switchover_that_could_evict_pause_is_refused() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_without_write_quorum_is_withdrawn() {
     /// The leader must not lapse while it is stopped.
     const LONG_TTL: Duration = Duration::from_mins(1);

@@ -6,7 +6,7 @@ use quorate_testkit::process::Process;
 /// examples/roles/signer.py: `exec` kills a promotion that takes too long, and what that has sent may arrive
 /// later.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn signer_example_refuses_promotion_arriving_after_demotion() {
     let reserved = ReservedPort::new().unwrap();
     let port = reserved.number();

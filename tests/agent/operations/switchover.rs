@@ -15,7 +15,7 @@ use super::{
 };
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn switchover_elects_target_and_reports_leaderless_time() {
     let voters = Voters::warmed_up(5, LONG_TTL);
     let agents = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b", "c", "d"]);
@@ -72,7 +72,7 @@ fn switchover_json_reports_old_and_new_leader() {
 
 /// The target is eligible until the leader has begun to stop its work.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn stalled_switchover_target_lets_other_candidate_lead() {
     const TTL: Duration = Duration::from_secs(5);
     let voters = Voters::warmed_up(3, TTL);

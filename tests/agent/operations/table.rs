@@ -130,7 +130,7 @@ fn commands_work_on_single_election() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn commands_work_on_set() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let operator = Operator::new(&voters, "shard-1");
@@ -157,7 +157,7 @@ fn commands_work_on_set() {
 
 /// The set needs more than one batch of polls.
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn pause_all_waits_for_every_election_of_large_set() {
     const TTL: Duration = Duration::from_secs(30);
     let voters = Voters::warmed_up(3, TTL);
@@ -180,7 +180,7 @@ fn pause_all_waits_for_every_election_of_large_set() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn commands_work_on_set_with_changing_names() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let directory = tempfile::tempdir().unwrap();
@@ -207,7 +207,7 @@ fn commands_work_on_set_with_changing_names() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn commands_work_on_slots() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let operator = Operator::new(&voters, "orders");
@@ -251,7 +251,7 @@ fn commands_work_on_slots() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn commands_work_with_roles() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let operator = Operator::new(&voters, "orders");
@@ -277,7 +277,7 @@ fn commands_work_with_roles() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn commands_work_during_voter_change() {
     let former = Voters::warmed_up(3, LONG_TTL);
     let present = Voters::new(3);

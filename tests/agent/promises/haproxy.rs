@@ -61,7 +61,7 @@ fn start_proxy(pair: &Pair, ports: [u16; 2], socket: &Path) -> Process {
 }
 
 #[test]
-#[ignore = "needs HAProxy"]
+#[ignore = "tier 3: needs HAProxy"]
 fn servers_behind_haproxy_do_not_overlap() {
     for ending in Ending::ALL {
         let pair = Pair::start(TTL, false);

@@ -11,7 +11,7 @@ use super::TTL;
 
 /// A replica that lost the last writes forgot the lease, and would give it to somebody else in plain Redlock.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn leader_keeps_term_through_stale_replica_failover() {
     let fixture = FailoverFixture::new(3, 1, TTL);
     let [leader, standby] = leader_and_standby(|name| fixture.launch(name));
@@ -72,7 +72,7 @@ fn unobserved_failover_and_failback_count_as_voter_data_loss() {
 
 /// When a majority fails over at once, the leader may lose its lease.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn majority_failover_keeps_single_leader_and_monotonic_terms() {
     let fixture = FailoverFixture::new(3, 2, TTL);
     assert_eq!(memory_field(&fixture.replicas[0], ":highest"), SEEDED_TERM.to_string());

@@ -41,7 +41,7 @@ fn assert_stepped_down_in_time(seen: &[LeaderSample], identity: &str, cut: Durat
 /// Loss is noticed by the time alone: client-go's `IsLeader()` ignores it; node-redlock noticed within 7.4 s
 /// and redlock-universal not within 15 s at ttl 3 s; etcd's `session.Done` up to 2 s late.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn quorum_loss_ends_leadership_and_notifies_watchers_in_time() {
     /// An event may be read 0.3 ttls after it is due.
     const TTL: Duration = Duration::from_secs(6);
@@ -163,7 +163,7 @@ fn leader_suspended_past_ttl_denies_leadership_on_resume() {
 /// Told after the fact, or released before the work has stopped: client-go#728; rslock deleted its own lease
 /// with 8.6 s left; trigger.dev#4918 stayed leader in its own eyes.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn failed_renewal_never_releases_lease_early() {
     let voters = Voters::warmed_up(5, TTL);
     let leader = candidate("leader", &voters.urls());

@@ -11,7 +11,7 @@ use super::{LONG_TTL, TTL, candidate};
 
 /// A server listed twice has two votes in every Redlock library tried.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn duplicate_server_gets_no_vote_and_is_logged_once() {
     let voters = Voters::new(2);
     // By its address alone it is another server.
@@ -155,7 +155,7 @@ fn foreign_key_without_ttl_is_reported_and_tolerated() {
 
 /// Leaders and standbys that differ in ttl by more than two cannot exclude each other through a reset.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn ttl_mismatch_makes_candidate_inert_while_leader_runs() {
     const LONG: Duration = Duration::from_secs(7);
     let voters = Voters::warmed_up(3, TTL);

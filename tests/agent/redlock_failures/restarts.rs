@@ -54,7 +54,7 @@ fn restarted_candidate_with_same_identity_does_not_inherit_lease() {
 /// The policy is for an election whose data was lost: it must neither prevent a first start nor be passed
 /// over later.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn halt_policy_blocks_election_after_total_data_loss() {
     let mut voters = Voters::new(3);
     let start = |identity| {

@@ -69,7 +69,7 @@ fn url(server: &LocalServer) -> String {
 
 /// No library tells these apart; rslock and redlock-py fold them into "not acquired".
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn noperm_busy_oom_and_loading_errors_are_logged_once() {
     let healthy = Voters::new(HEALTHY_VOTERS);
     let rights = Version::Redis70.start();
@@ -102,7 +102,7 @@ fn noperm_busy_oom_and_loading_errors_are_logged_once() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn protocol_tls_dns_and_auth_errors_are_logged_once() {
     let healthy = Voters::new(HEALTHY_VOTERS);
     let plain = Version::Redis70.start();
@@ -135,7 +135,7 @@ fn protocol_tls_dns_and_auth_errors_are_logged_once() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn misconf_readonly_cluster_and_wrongpass_errors_are_logged_once() {
     let healthy = Voters::new(HEALTHY_VOTERS);
     let directory = tempfile::tempdir().unwrap();

@@ -160,7 +160,7 @@ fn stored_fixtures_of_each_format_open() {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn fresh_fixtures_of_each_format_open() {
     if Last.built().is_none() {
         return;
@@ -215,7 +215,7 @@ fn stored_fixtures_of_failed_trial_open() {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn fresh_fixture_of_failed_trial_opens() {
     let Some(program) = Last.built() else { return };
     let fixture = TrialFixture::of_release(program);

@@ -8,7 +8,7 @@ use quorate_testkit::process::{quorate, stdout_of};
 use crate::upgrade::harness::{Program, TTL};
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn mixed_versions_hand_over_during_voter_change() {
     let Some(program) = Program::Last.built() else { return };
     let former = Voters::warmed_up(3, TTL);

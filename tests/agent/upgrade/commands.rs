@@ -52,13 +52,13 @@ fn reads_and_resets(writer: Program, reader: Program) {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn current_cli_reads_and_resets_last_release_data() {
     reads_and_resets(Last, Current);
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn old_cli_reads_and_resets_current_version_data() {
     reads_and_resets(Current, Last);
 }

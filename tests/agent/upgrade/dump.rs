@@ -99,7 +99,7 @@ pub fn read_fixtures<T: DeserializeOwned>(folder: &str) -> impl Iterator<Item = 
     let files: Vec<PathBuf> = entries.filter(|entry| entry.is_file()).collect();
     assert!(
         files.contains(&path(folder).join(format!("{}.json", last_release()))),
-        "run `make test-upgrades`"
+        "run `make test-slow TESTS=upgrade::`"
     );
     files.into_iter().map(|file| {
         println!("{}", file.display());

@@ -75,7 +75,7 @@ fn upgrade_from_stored_fixtures_succeeds() {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn upgrade_from_fresh_fixture_succeeds() {
     let Some(fixture) = Fixture::of_last_release() else { return };
     fixture.assert_upgrades();

@@ -11,7 +11,7 @@ use super::harness::Program;
 const TTL: Duration = Duration::from_mins(2);
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn standby_of_last_release_takes_over_and_counts_crash_once() {
     let Some(released) = Program::Last.built() else { return };
     let voters = Voters::warmed_up(3, TTL);

@@ -7,7 +7,7 @@ use quorate_testkit::process::{quorate, stdout_of};
 use crate::upgrade::harness::{Program, TTL};
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn unnamed_voter_works_across_versions_and_grows_to_three() {
     let Some(program) = Program::Last.built() else { return };
     let mut voters = Voters::warmed_up(1, TTL);
@@ -47,7 +47,7 @@ fn unnamed_voter_works_across_versions_and_grows_to_three() {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn last_release_standby_waits_for_recovered_lease() {
     let Some(program) = Program::Last.built() else { return };
     crate::one_voter::assert_leader_survives_data_loss(|standby| standby.with_program(program));

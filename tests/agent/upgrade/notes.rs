@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::harness::{LONG_TTL, Program};
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn mixed_versions_share_pauses_and_history() {
     let Some(old) = Program::Last.built() else { return };
     let new = Path::new(env!("CARGO_BIN_EXE_quorate"));
@@ -42,7 +42,7 @@ fn mixed_versions_share_pauses_and_history() {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn mixed_versions_switch_over_and_show_same_history() {
     let Some(old) = Program::Last.built() else { return };
     let voters = Voters::warmed_up(3, LONG_TTL);

@@ -54,7 +54,7 @@ fn assert_starts_work(deployment: &str) {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn last_release_runs_injected_manifest_with_newer_probe_fields() {
     if Program::Last.built().is_none() {
         return;
@@ -72,7 +72,7 @@ fn last_release_runs_injected_manifest_with_newer_probe_fields() {
 
 /// So a pipeline may go back to that release's `inject`.
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn inject_of_last_release_keeps_service_of_traffic_guide() {
     let Some(program) = Program::Last.built() else { return };
     let service: Value =
@@ -87,7 +87,7 @@ fn inject_of_last_release_keeps_service_of_traffic_guide() {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn last_release_runs_chart_manifest_with_newer_probe_fields() {
     const HELM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/.tools/chart/bin/helm-4");
     const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/charts/quorate");

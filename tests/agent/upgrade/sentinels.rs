@@ -7,7 +7,7 @@ use quorate_testkit::{Sentinels, Version};
 use super::harness::{Program, TTL};
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn mixed_versions_share_data_and_survive_manual_sentinel_failover() {
     let Some(program) = Program::Last.built() else { return };
     let group = Sentinels::new(Version::Redis70);

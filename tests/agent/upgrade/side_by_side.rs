@@ -9,7 +9,7 @@ use crate::upgrade::harness::{LONG_TTL, Program, Rollout, TTL};
 use crate::verify::{assert_takes_over_by_release, promised_end};
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn rolling_upgrade_and_rollback_hand_over_promptly() {
     let Some(mut rollout) = Rollout::new(LONG_TTL) else { return };
     for _ in 0..3 {
@@ -25,7 +25,7 @@ fn rolling_upgrade_and_rollback_hand_over_promptly() {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn failover_between_versions_waits_for_lease_expiry() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Last);
@@ -62,19 +62,19 @@ fn keeps_leading_while_voters_restart(leader: Program, standby: Program) {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn last_release_leader_survives_voter_restarts_and_hands_over() {
     keeps_leading_while_voters_restart(Last, Current);
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn current_version_leader_survives_voter_restarts_and_hands_over() {
     keeps_leading_while_voters_restart(Current, Last);
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn last_release_standby_waits_for_verify_promise() {
     let Some(program) = Last.built() else { return };
     let voters = Voters::warmed_up(3, LONG_TTL);

@@ -10,7 +10,7 @@ use crate::upgrade::harness::Program::{Current, Last};
 use crate::upgrade::harness::{Program, Rollout, TTL};
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn switchover_and_pause_work_across_versions() {
     /// The shortest TTL that allows the tests' longest voter timeout. A pause may wait for it.
     const TTL: Duration = Duration::from_secs(5);
@@ -76,13 +76,13 @@ fn shares_and_pauses_a_set(first: Program, second: Program) {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn current_version_joins_set_of_last_release() {
     shares_and_pauses_a_set(Last, Current);
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn last_release_joins_set_of_current_version() {
     shares_and_pauses_a_set(Current, Last);
 }

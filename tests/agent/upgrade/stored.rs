@@ -32,7 +32,7 @@ pub fn assert_converted(rollout: &Rollout) {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn upgrades_from_last_release_after_clean_exit() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     lead_in_far_future_term(&mut rollout);
@@ -46,7 +46,7 @@ fn upgrades_from_last_release_after_clean_exit() {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn upgrades_from_last_release_after_crash() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     lead_in_far_future_term(&mut rollout);

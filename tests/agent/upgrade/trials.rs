@@ -41,7 +41,7 @@ pub fn start_proven(launch: Launch) -> Agent {
 }
 
 #[test]
-#[ignore = "needs a released program"]
+#[ignore = "tier 2"]
 fn trials_and_verdicts_work_across_versions() {
     let Some(program) = Program::Last.built() else { return };
     let voters = Voters::warmed_up(3, LONG_TTL);

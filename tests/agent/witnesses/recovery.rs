@@ -48,7 +48,7 @@ fn service(ports: impl Iterator<Item = u16>) -> Forwarder {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn sentinel_voter_recovers_from_any_server_failure() {
     let mut group = Sentinels::new(Version::Redis70);
     group.wait_for_peers();
@@ -99,7 +99,7 @@ fn move_to(node: &LocalServer, port: u16) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn cluster_voter_recovers_from_any_node_failure() {
     let mut cluster = Cluster::of(Version::Redis70.options().line("cluster-require-full-coverage no"));
     let service = service(cluster.nodes.iter().map(LocalServer::port));

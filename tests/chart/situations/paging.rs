@@ -172,7 +172,7 @@ fn pages_follow_work_if_restarted_container_leads_at_once() {
 }
 
 #[test]
-#[ignore = "takes long"]
-fn pages_follow_work_for_more_seeds_in_full_run() {
+#[ignore = "tier 3"]
+fn pages_follow_work_for_more_seeds() {
     assert_pages_follow_work(20..200, None);
 }

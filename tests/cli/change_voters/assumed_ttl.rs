@@ -5,7 +5,7 @@ use quorate_testkit::candidate::{eventually, memory_field};
 use super::harness::{Servers, TTL, assert_contains_all};
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn assumed_ttl_is_explained_and_max_ttl_shortens_wait() {
     let mut servers = Servers::new("abc", "d", 2 * TTL);
     let old = servers.lists("", "abc");

@@ -93,25 +93,25 @@ fn assert_survives_each_fault_at(step: Step) {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn election_survives_voter_fault_before_change() {
     assert_survives_each_fault_at(Step::Prepared);
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn election_survives_voter_fault_during_change() {
     assert_survives_each_fault_at(Step::JointQuorumStarted);
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn election_survives_voter_fault_after_change() {
     assert_survives_each_fault_at(Step::Finished);
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn election_survives_voter_fault_after_former_list_is_removed() {
     assert_survives_each_fault_at(Step::OnlyTheNewList);
 }

@@ -18,7 +18,7 @@ fn with_cut_links<const N: usize>(
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn candidate_without_majority_of_new_voters_is_unready() {
     let servers = Servers::new("abc", "def", 2 * TTL);
     let (lists, [d, _e]) = with_cut_links(&servers, servers.lists("abc", "def"), ["d", "e"]);
@@ -42,7 +42,7 @@ fn candidate_without_majority_of_new_voters_is_unready() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn empty_new_voters_block_readiness_unless_all_respond() {
     // No test waits for this ttl.
     let mut servers = Servers::new("abc", "def", 300 * TTL);
@@ -58,7 +58,7 @@ fn empty_new_voters_block_readiness_unless_all_respond() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn reused_retired_voters_cannot_elect_candidate_with_both_lists() {
     let mut servers = Servers::new("abc", "def", TTL);
     servers.lists("abc", "def").change_voters(&[]);

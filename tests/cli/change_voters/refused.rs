@@ -6,7 +6,7 @@ use quorate_testkit::forwarder::Forwarder;
 use super::harness::{MEMORY, Servers, TTL, VoterListsFixture, assert_contains_all};
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn refused_change_gives_cause_and_writes_nothing() {
     let servers = Servers::new("abc", "def", TTL);
     let refuses = |lists: &VoterListsFixture, options: &[&str], cause: &str| {
@@ -58,7 +58,7 @@ fn refused_change_gives_cause_and_writes_nothing() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn only_one_of_two_concurrent_changes_succeeds() {
     let servers = Servers::new("abc", "de", 2 * TTL);
     // Both have passed their checks, and wait for the same holder.

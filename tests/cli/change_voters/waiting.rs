@@ -9,7 +9,7 @@ use quorate_testkit::{ACL_RULES, MINIMAL_ACL_RULES};
 use super::harness::{Servers, TTL, VoterListsFixture, assert_contains_all};
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn change_waits_for_holder_with_old_list() {
     let servers = Servers::new("abc", "def", 3 * TTL);
     let lists = servers.lists("abc", "def");
@@ -27,7 +27,7 @@ fn change_waits_for_holder_with_old_list() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn dry_run_reports_blockers_and_writes_nothing() {
     let mut servers = Servers::new("abc", "def", 60 * TTL);
     let lists = servers.lists("abc", "def");
@@ -96,7 +96,7 @@ fn run_in_terminal(lists: &VoterListsFixture, answer: impl FnOnce() -> &'static 
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn change_writes_nothing_before_confirmation() {
     let servers = Servers::new("a", "bc", TTL);
     let lists = servers.lists("a", "abc");

@@ -79,7 +79,7 @@ fn suggested_command<'a>(text: &'a str, beginning: &str) -> &'a str {
 /// Redis's `gen-test-certs.sh` makes `server.crt` without a subjectAltName, and `redis.crt` without any
 /// extension.
 #[test]
-#[ignore = "needs openssl"]
+#[ignore = "tier 3: needs openssl"]
 fn redis_test_certificates_work_after_suggested_command() {
     let folder = CertificateFixture::new();
     folder.sign("server", "ca", "keyUsage=digitalSignature");
@@ -110,7 +110,7 @@ fn redis_test_certificates_work_after_suggested_command() {
 }
 
 #[test]
-#[ignore = "needs openssl"]
+#[ignore = "tier 3: needs openssl"]
 fn ca_file_accepts_intermediate_or_server_certificate() {
     let folder = CertificateFixture::new();
     folder.sign("middle", "ca", "basicConstraints=CA:TRUE");
@@ -145,7 +145,7 @@ fn ca_file_accepts_intermediate_or_server_certificate() {
 }
 
 #[test]
-#[ignore = "needs openssl"]
+#[ignore = "tier 3: needs openssl"]
 fn wrong_scheme_error_suggests_url() {
     let folder = CertificateFixture::new();
     folder.sign("server", "ca", NAME);
@@ -161,7 +161,7 @@ fn wrong_scheme_error_suggests_url() {
 }
 
 #[test]
-#[ignore = "needs a server with TLS"]
+#[ignore = "tier 2"]
 fn expiring_certificate_gets_warning_unless_short_lived() {
     let folder = CertificateFixture(tempfile::tempdir().unwrap());
     let now = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_micros(quorate_host::clock::now().wall_us);

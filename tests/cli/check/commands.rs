@@ -6,7 +6,7 @@ use quorate_testkit::{Version, start};
 use super::{assert_finding, json};
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn disabled_command_is_reported_with_severity_by_impact() {
     let cases = [
         (Version::Redis62, "HELLO", "failure"),

@@ -38,7 +38,7 @@ fn run(words: &[&str], url: &str, timeout: &str) -> (String, Option<i32>) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn check_lists_sentinels_and_finds_list_problems() {
     let mut group = Sentinels::new(Version::Redis70);
     let knows_all = |one: &quorate_local_redis::LocalServer| {
@@ -106,7 +106,7 @@ fn check_lists_sentinels_and_finds_list_problems() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn sentinels_behind_one_address_must_be_reachable() {
     let mut group = Sentinels::new(Version::Redis70);
     group.wait_for_peers();
@@ -146,7 +146,7 @@ fn sentinels_behind_one_address_must_be_reachable() {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn cluster_is_checked_and_reset_as_one_voter() {
     let cluster = Cluster::new(Version::Valkey81);
     let (report, code) = check_single_voter(&cluster.nodes[1].url(), &["--key-prefix", "other"]);

@@ -23,7 +23,7 @@ fn trailing_comment_in_election_file_gets_warning() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn election_file_accepts_maximum_name_count_and_length() {
     let fixture = ConfigFixture::file(VOTERS).flags(&["--election-file", "names"]);
     let text = (0..10_000).map(|number| format!("{number:0200}\r\n")).collect::<Vec<_>>().concat();

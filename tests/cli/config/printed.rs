@@ -48,7 +48,7 @@ fn printed_config_round_trips() {
 
 /// Covers each configuration source, and the form of the name that Kubernetes accepts for the Lease.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn election_names_are_printed_verbatim() {
     for name in [
         "my_resource_lock",

@@ -550,7 +550,7 @@ proptest! {
     }
 
     #[test]
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     fn loader_never_panics_on_arbitrary_yaml(text in "([a-z{}\\[\\],:\\-&*!|>'\"# \\n%@?~]|ttl|voters|name|url|auth|redis://){0,80}") {
         load(text.as_bytes());
     }

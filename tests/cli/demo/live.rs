@@ -36,7 +36,7 @@ fn signal(terminal: &Terminal, signal: Signal) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn killed_leader_is_replaced_and_quit_cleans_up() {
     let demo_directory = DemoDirectory::exclusive();
     let (mut terminal, first) = start_with_leader(&demo_directory);
@@ -72,7 +72,7 @@ fn killed_leader_is_replaced_and_quit_cleans_up() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn suspended_leader_becomes_standby_after_resume() {
     let demo_directory = DemoDirectory::exclusive();
     let (mut terminal, first) = start_with_leader(&demo_directory);
@@ -92,7 +92,7 @@ fn suspended_leader_becomes_standby_after_resume() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn sigterm_and_sighup_restore_terminal_and_clean_up() {
     for ending in [Signal::SIGTERM, Signal::SIGHUP] {
         let demo_directory = DemoDirectory::exclusive();
@@ -105,7 +105,7 @@ fn sigterm_and_sighup_restore_terminal_and_clean_up() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn closed_terminal_stops_demo_and_cleans_up() {
     let demo_directory = DemoDirectory::exclusive();
     let mut demo = run_and_close(demo_directory.path());
@@ -124,7 +124,7 @@ fn closed_terminal_stops_demo_and_cleans_up() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn second_signal_restores_terminal_and_leaves_no_process() {
     let demo_directory = DemoDirectory::exclusive();
     let (mut terminal, _) = start_with_leader(&demo_directory);
@@ -138,7 +138,7 @@ fn second_signal_restores_terminal_and_leaves_no_process() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn demo_without_terminal_suggests_script_and_exits_2() {
     let output =
         Command::new(env!("CARGO_BIN_EXE_quorate")).arg("demo").stdin(Stdio::null()).output().unwrap();

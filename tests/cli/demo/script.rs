@@ -84,7 +84,7 @@ impl Drop for Demo {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn every_step_passes_and_demo_cleans_up() {
     let mut demo = Demo::start();
     let begun = Instant::now();
@@ -120,7 +120,7 @@ fn every_step_passes_and_demo_cleans_up() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn violated_guarantee_prints_logs_and_exits_1() {
     let mut demo = Demo::start();
     // On a busy machine it takes as long to find them as the second step lasts.
@@ -142,7 +142,7 @@ fn violated_guarantee_prints_logs_and_exits_1() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn ctrl_c_stops_all_demo_processes() {
     let mut demo = Demo::start();
     demo.wait_for_text("  2  A clean handover");
@@ -156,7 +156,7 @@ fn ctrl_c_stops_all_demo_processes() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn first_step_shows_readiness_and_metric() {
     let mut demo = Demo::start();
     demo.wait_for_text("GET /readyz?role=leader");

@@ -14,7 +14,7 @@ fn image_with_entrypoint(program: &str) -> Image {
 }
 
 #[tokio::test]
-#[ignore = "needs docker-registry"]
+#[ignore = "tier 3: needs docker-registry"]
 async fn private_image_is_read_with_docker_login_or_helper() {
     let mut authority = CertificateParams::default();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -67,7 +67,7 @@ async fn private_image_is_read_with_docker_login_or_helper() {
 }
 
 #[tokio::test]
-#[ignore = "needs docker-registry"]
+#[ignore = "tier 3: needs docker-registry"]
 async fn multi_platform_image_needs_matching_linux_commands() {
     let registry = Registry::start(RegistryOptions::default()).await;
     let home = tempfile::tempdir().unwrap();
@@ -98,7 +98,7 @@ async fn multi_platform_image_needs_matching_linux_commands() {
 
 /// The certificate is of the kind that `openssl req -x509` creates.
 #[tokio::test]
-#[ignore = "needs docker-registry"]
+#[ignore = "tier 3: needs docker-registry"]
 async fn self_signed_certificate_must_be_trusted_and_valid() {
     let home = tempfile::tempdir().unwrap();
     let file = home.path().join("ca.crt");

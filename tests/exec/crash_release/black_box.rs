@@ -99,7 +99,7 @@ fn inject(fault: Fault, fixture: &ExecFixture, pod: &Pod<'_>, leader: Agent, rng
 }
 
 #[test]
-#[ignore = "takes a minute"]
+#[ignore = "tier 3"]
 fn random_faults_cause_no_overlap() {
     let Some(fixture) = pod::fixture(LONG_TTL) else { return };
     let seed = std::env::var("CHAOS_SEED").map_or(1, |seed| seed.parse().unwrap());

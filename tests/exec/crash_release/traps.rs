@@ -39,13 +39,13 @@ fn assert_no_release_after(options: &[&str], cause: &str) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn flag_keeps_wait_for_expiry() {
     assert_no_release_after(&["--crash-release=never"], "--crash-release is never");
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn job_and_hold_outlast_container() {
     for option in ["--once", "--acquire-timeout=1m", "--on-exit=exit", "--hold-at-least=1m"] {
         assert_no_release_after(&[option], "the command is a job");
@@ -53,13 +53,13 @@ fn job_and_hold_outlast_container() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn release_does_not_overtake_demotion() {
     assert_no_release_after(&["--promote=true", "--demote=true"], "must be demoted first");
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn deadline_in_status_file_outlasts_container() {
     let directory = tempfile::tempdir().unwrap();
     let option = format!("--status-file={}/status", directory.path().display());
@@ -67,7 +67,7 @@ fn deadline_in_status_file_outlasts_container() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn sets_and_slots_note_nothing() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "one");
@@ -79,7 +79,7 @@ fn sets_and_slots_note_nothing() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn state_directory_on_disk_is_not_used() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let disk = Path::new(env!("CARGO_TARGET_TMPDIR"));
@@ -92,7 +92,7 @@ fn state_directory_on_disk_is_not_used() {
 
 /// Below an init, or with a PID namespace that others share, the work can outlive guardian and elector.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn work_below_another_process_one_keeps_lease() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "one");
@@ -113,7 +113,7 @@ fn work_below_another_process_one_keeps_lease() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn twin_that_leads_keeps_lease_when_earlier_container_restarts() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "one");
@@ -133,7 +133,7 @@ fn twin_that_leads_keeps_lease_when_earlier_container_restarts() {
 
 /// The guardian has not killed the work yet.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn dead_elector_with_starved_guardian_keeps_lease() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "one");
@@ -149,7 +149,7 @@ fn dead_elector_with_starved_guardian_keeps_lease() {
 /// Linux frees the lock of process 1 before it kills the elector. The test holds the elector's lock in its
 /// place, because that moment cannot be stretched.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn elector_that_outlives_guardian_keeps_lease() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "one");
@@ -160,7 +160,7 @@ fn elector_that_outlives_guardian_keeps_lease() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn copied_directory_proves_nothing() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "one");
@@ -172,7 +172,7 @@ fn copied_directory_proves_nothing() {
 
 /// Each sandbox of gVisor has its own boot id, and its own locks.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn note_of_another_boot_proves_nothing() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "one");
@@ -183,7 +183,7 @@ fn note_of_another_boot_proves_nothing() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn damaged_note_means_waiting() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "one");
@@ -197,7 +197,7 @@ fn damaged_note_means_waiting() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn promise_of_verify_outlasts_container_and_restored_backup() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let pod = Pod::new(&fixture, "one");
@@ -220,7 +220,7 @@ fn promise_of_verify_outlasts_container_and_restored_backup() {
 
 /// The client connects to a standby, and gets the deadlines of a later leadership.
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn deadlines_of_watch_outlast_container() {
     let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
     let (first, pod) = (Pod::new(&fixture, "first"), Pod::new(&fixture, "watched"));

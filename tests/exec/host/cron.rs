@@ -63,7 +63,7 @@ fn serve_heartbeats() -> Receiver<String> {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn skipping_host_neither_truncates_output_nor_notifies() {
     on_isolated_host(|| {
         let machine = cron_host();
@@ -76,7 +76,7 @@ fn skipping_host_neither_truncates_output_nor_notifies() {
 }
 
 #[test]
-#[ignore = "needs curl"]
+#[ignore = "tier 3: needs curl"]
 fn only_successful_run_sends_heartbeat() {
     on_isolated_host(|| {
         let machine = cron_host();

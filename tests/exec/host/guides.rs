@@ -48,7 +48,7 @@ fn as_if_host_2_won(printed: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs curl"]
+#[ignore = "tier 3: needs curl"]
 fn service_setup_and_operation_match_guides() {
     on_isolated_host(|| {
         let mut machine = set_up();
@@ -81,7 +81,7 @@ fn service_setup_and_operation_match_guides() {
 }
 
 #[test]
-#[ignore = "needs curl and jq"]
+#[ignore = "tier 3: needs curl and jq"]
 fn worker_job_server_and_agent_output_matches_guides() {
     on_isolated_host(|| {
         let machine = set_up();
@@ -122,7 +122,7 @@ fn worker_job_server_and_agent_output_matches_guides() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn shard_distribution_matches_guide() {
     on_isolated_host(|| {
         let machine = set_up();
@@ -155,7 +155,7 @@ fn start_worker(machine: &Machine, flags: &str) -> RunningCommand {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 3"]
 fn short_way_leads_from_one_voter_to_three() {
     on_isolated_host(|| {
         let machine = set_up();
@@ -209,7 +209,7 @@ fn change_from_one_voter_to_three(machine: &Machine) -> (RunningCommand, redis::
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn growing_and_removing_quorate_preserves_application_keys() {
     on_isolated_host(|| {
         let machine = set_up();
@@ -225,7 +225,7 @@ fn growing_and_removing_quorate_preserves_application_keys() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn guide_locks_out_stale_candidate_across_voter_restart() {
     on_isolated_host(|| {
         let mut machine = set_up();
@@ -283,7 +283,7 @@ fn follow_in_one_shell(steps: &[DocumentedOutput], clean_up: &str) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn readme_example_gates_worker_on_readiness() {
     on_isolated_host(|| {
         let readme = quorate_testkit::manual::page("../README.md");
@@ -293,7 +293,7 @@ fn readme_example_gates_worker_on_readiness() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn quickstart_example_elects_hands_over_and_steps_down() {
     on_isolated_host(|| {
         let steps = [

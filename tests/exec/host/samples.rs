@@ -134,7 +134,7 @@ fn start_services(machine: &Machine) -> Vec<RunningCommand> {
 }
 
 #[test]
-#[ignore = "needs curl and jq"]
+#[ignore = "tier 3: needs curl and jq"]
 fn all_host_commands_in_manual_succeed() {
     on_isolated_host(|| {
         let machine = set_up();
@@ -176,7 +176,7 @@ fn all_host_commands_in_manual_succeed() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn systemd_guide_health_check_allows_slow_start() {
     on_isolated_host(|| {
         let machine = set_up();
@@ -209,7 +209,7 @@ fn with_secrets(machine: &Machine, yaml: &str) -> String {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn sample_configs_start_without_warnings() {
     on_isolated_host(|| {
         let machine = set_up();

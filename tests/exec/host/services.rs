@@ -53,7 +53,7 @@ fn leads(agent: &Agent) -> bool {
 }
 
 #[test]
-#[ignore = "needs iproute2"]
+#[ignore = "tier 2"]
 fn documented_load_balancer_check_rejects_other_service() {
     on_isolated_host(|| {
         let voters = Voters::warmed_up(3, LONG_TTL);
@@ -82,7 +82,7 @@ fn documented_load_balancer_check_passes_in_every_slot() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn resign_lists_remaining_leaders_and_resign_all_drains_host() {
     on_isolated_host(|| {
         let (code, out, _) = resign(&["--all"]);
@@ -119,7 +119,7 @@ fn resign_lists_remaining_leaders_and_resign_all_drains_host() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn resign_all_continues_past_failing_candidates_then_fails() {
     on_isolated_host(|| {
         let voters = Voters::warmed_up(3, LONG_TTL);
@@ -144,7 +144,7 @@ fn resign_all_continues_past_failing_candidates_then_fails() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn resign_all_fails_if_new_leader_appears_meanwhile() {
     on_isolated_host(|| {
         let voters = Voters::warmed_up(3, LONG_TTL);

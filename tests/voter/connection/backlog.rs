@@ -14,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const BACKLOG: u128 = 5000;
 
 #[tokio::test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 async fn backlog_prioritizes_renewals_without_timeouts_or_reordered_releases() {
     let fixture = VoterFixture::joined(Version::Redis70).await;
     let term = fixture.grant_and_observe(1).await.term;

@@ -59,7 +59,7 @@ on_every_server! {
 }
 
 #[tokio::test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 async fn slot_migration_target_never_counts_as_unused() {
     let cluster = Cluster::new(quorate_testkit::Version::Valkey81);
     cluster.migrate(0, 1, || {});
@@ -72,7 +72,7 @@ async fn slot_migration_target_never_counts_as_unused() {
 }
 
 #[tokio::test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 async fn client_handles_foreign_node_and_switch_to_standalone() {
     let version = quorate_testkit::Version::Valkey81;
     let cluster = Cluster::new(version);
@@ -118,7 +118,7 @@ async fn client_handles_foreign_node_and_switch_to_standalone() {
 }
 
 #[tokio::test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 async fn cluster_failover_invalidates_trusted_data_without_witnesses() {
     let cluster = Cluster::new(quorate_testkit::Version::Redis70);
     let voter = trusting_data(&cluster.nodes[1].url());
@@ -130,7 +130,7 @@ async fn cluster_failover_invalidates_trusted_data_without_witnesses() {
 /// A node can announce a stale address after a restart. Here the other nodes never learn it, and keep the
 /// right one.
 #[tokio::test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 async fn node_announcing_stale_address_is_reached() {
     let cluster = Cluster::new(quorate_testkit::Version::Valkey81);
     let left = quorate_local_redis::ReservedPort::new().unwrap();

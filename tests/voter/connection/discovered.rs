@@ -40,7 +40,7 @@ fn hidden_sentinels_warning(voter: &Voter) -> String {
 }
 
 on_every_server! {
-    #[ignore = "takes long"]
+    #[ignore = "tier 3"]
     async fn sentinel_minority_is_rejected_even_by_new_client(version) {
         let mut group = Sentinels::new(version);
         group.wait_for_peers();
@@ -84,7 +84,7 @@ async fn client_reconnects_after_reaching_disagreeing_sentinel() {
 }
 
 #[tokio::test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 async fn replaced_sentinels_do_not_count_toward_quorum() {
     let mut group = Sentinels::new(Version::Redis70);
     group.wait_for_peers();
@@ -102,7 +102,7 @@ async fn replaced_sentinels_do_not_count_toward_quorum() {
 }
 
 #[tokio::test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 async fn unreachable_discovered_sentinels_cause_only_warning() {
     let group = Sentinels::new(Version::Redis70);
     let other = Sentinels::new(Version::Redis70);

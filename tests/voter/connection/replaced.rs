@@ -88,7 +88,7 @@ async fn client_reconnects_after_permission_is_revoked() {
 
 /// Redis 6.2 fails only writes when its memory is full.
 #[tokio::test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 async fn client_reconnects_when_only_writes_fail() {
     let mut old = VoterFixture::joined(Version::Redis62).await;
     let new = VoterFixture::joined(Version::Redis62).await;
@@ -156,7 +156,7 @@ async fn persistent_error_reconnects_at_most_once_per_second() {
 
 /// The server takes no new connection, so only the one that is open can serve the other election.
 #[tokio::test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 async fn error_in_one_election_keeps_shared_connection() {
     let rights = ACL_RULES.replace("~quorate:*", "~quorate:memory ~quorate:{orders}*");
     let server = with_user(Version::Redis70, &rights);

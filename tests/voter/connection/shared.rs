@@ -184,7 +184,7 @@ async fn renewal_bypasses_poll_backlog() {
 }
 
 #[tokio::test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 async fn thousands_of_subscriptions_do_not_break_the_connection() {
     let (server, address, voter) = behind_a_forwarder(Duration::ZERO);
     let (sender, _notifications) = mpsc::channel(1);
@@ -232,7 +232,7 @@ fn three_behind_forwarders(delay: Duration, ttl: Duration) -> (Servers, Vec<Forw
 }
 
 #[tokio::test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 async fn short_timeout_candidate_does_not_disturb_other_leader() {
     let (_servers, addresses, voters) = three_behind_forwarders(Duration::from_millis(60), TTL);
     let mut election = quorate::Election::builder("orders").ttl(TTL).start(&voters).unwrap();

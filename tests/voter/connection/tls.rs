@@ -169,7 +169,7 @@ async fn expired_trusted_certificate_is_rejected() {
 }
 
 #[tokio::test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 async fn sentinel_and_cluster_support_tls() {
     let certificates = Certificates::new();
     let options = certificates.options("no").line("tls-replication yes");

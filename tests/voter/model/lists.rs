@@ -127,7 +127,7 @@ impl ServerAndModel {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn model_matches_script_during_voter_change() {
     for (version, trust) in [(Version::Redis62, TrustServers::None), (Version::Valkey81, TrustServers::All)] {
         let covered_responses = run_random_sequences(

@@ -52,7 +52,7 @@ impl ServerAndModel {
 }
 
 #[test]
-#[ignore = "needs other versions of the server"]
+#[ignore = "tier 3: needs other versions of the server"]
 fn model_matches_script_during_voter_renaming() {
     let modes = [
         (Version::Redis62, TrustServers::None),

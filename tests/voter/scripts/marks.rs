@@ -187,7 +187,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     async fn crash_loop_leaves_bounded_number_of_records(version) {
         let mut test = SteppedClockFixture::new(version);
         let instance = test.fixture.join(100).await.memory.instance;

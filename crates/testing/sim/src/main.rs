@@ -141,7 +141,7 @@ fn check(scenarios: impl Iterator<Item = Scenario>) -> io::Result<bool> {
         let findings = totals.run(scenario);
         if !findings.is_empty() {
             writeln!(io::stdout(), "{scenario:?}\n    {}", findings.join("\n    "))?;
-            writeln!(io::stdout(), "    to replay it: make simulate-runtime SEED={}", scenario.seed)?;
+            writeln!(io::stdout(), "    to replay it: cargo sim replay {}", scenario.seed)?;
         }
         if totals.seeds.is_multiple_of(REPORT_INTERVAL) {
             writeln!(io::stdout(), "up to seed {}: {totals}", scenario.seed)?;

@@ -162,7 +162,7 @@ macro_rules! on_every_server {
             use super::*;
             async fn body($version: $crate::Version) $body
             #[tokio::test]
-            #[ignore = "needs other versions of the server"]
+            #[ignore = "tier 3: needs other versions of the server"]
             async fn redis_6_2() {
                 body($crate::Version::Redis62).await;
             }
@@ -172,7 +172,7 @@ macro_rules! on_every_server {
                 body($crate::Version::Redis70).await;
             }
             #[tokio::test]
-            #[ignore = "needs other versions of the server"]
+            #[ignore = "tier 3: needs other versions of the server"]
             async fn valkey_8_1() {
                 body($crate::Version::Valkey81).await;
             }
@@ -188,7 +188,7 @@ macro_rules! on_real_and_simulated {
         $crate::on_every_server! {
             $($test)*,
             #[tokio::test]
-            #[ignore = "needs the simulated server"]
+            #[ignore = "tier 3: needs the simulated server"]
             async fn simulated() {
                 body($crate::Version::Simulated).await;
             }

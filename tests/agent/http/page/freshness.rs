@@ -35,7 +35,7 @@ fn assert_claims_no_leader(page: &mut Browser) {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_of_a_stopped_candidate_claims_no_leader() {
     let voters = Voters::warmed_up(3, TTL);
     let (_leader, standby, mut page) = standby_page(&voters);
@@ -52,7 +52,7 @@ fn page_of_a_stopped_candidate_claims_no_leader() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_claims_no_leader_after_an_error_response() {
     let voters = Voters::warmed_up(3, TTL);
     let (_leader, _standby, mut page) = standby_page(&voters);
@@ -69,7 +69,7 @@ fn page_claims_no_leader_after_an_error_response() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_shows_that_a_killed_leader_does_not_renew() {
     let voters = Voters::warmed_up(3, TTL);
     let (leader, _standby, mut page) = standby_page(&voters);
@@ -80,7 +80,7 @@ fn page_shows_that_a_killed_leader_does_not_renew() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn killed_leader_is_no_standby_after_the_takeover() {
     let voters = Voters::warmed_up(3, TTL);
     let (leader, _standby, mut page) = standby_page(&voters);
@@ -93,7 +93,7 @@ fn killed_leader_is_no_standby_after_the_takeover() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_tells_namesakes_apart() {
     let voters = Voters::warmed_up(3, TTL);
     let start = || Launch::new("host", voters.urls(), TTL).start();
@@ -110,7 +110,7 @@ fn page_tells_namesakes_apart() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn timeline_tells_a_pause_from_the_time_without_a_leader() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("one", voters.urls(), TTL).start();
@@ -130,7 +130,7 @@ fn timeline_tells_a_pause_from_the_time_without_a_leader() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_names_a_stopped_voter_at_the_top() {
     for election in ["orders", "shard-{0..2}"] {
         let mut voters = Voters::warmed_up(3, TTL);
@@ -146,7 +146,7 @@ fn page_names_a_stopped_voter_at_the_top() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_says_why_nobody_leads_after_a_loss_of_data() {
     let mut voters = Voters::warmed_up(3, TTL);
     let (leader, _standby, mut page) = standby_page(&voters);
@@ -159,7 +159,7 @@ fn page_says_why_nobody_leads_after_a_loss_of_data() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn resumed_standby_does_not_deny_the_leader() {
     let voters = Voters::warmed_up(3, TTL);
     let (_leader, standby, mut page) = standby_page(&voters);
@@ -178,7 +178,7 @@ fn resumed_standby_does_not_deny_the_leader() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn page_has_since_and_zone_and_leads_from_a_mistyped_name_to_the_list() {
     let voters = Voters::warmed_up(3, TTL);
     let (_leader, standby, mut page) = standby_page(&voters);

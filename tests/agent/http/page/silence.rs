@@ -14,7 +14,7 @@ fn behind_links(voters: &Voters, election: &str) -> (Agent, [Forwarder; 2]) {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn cut_off_standby_calls_the_leader_unknown() {
     let voters = Voters::warmed_up(3, TTL);
     let leader = Launch::new("one", voters.urls(), TTL).start();
@@ -41,7 +41,7 @@ fn cut_off_standby_calls_the_leader_unknown() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn cut_off_member_of_a_set_calls_the_leaders_unknown() {
     let voters = Voters::warmed_up(3, TTL);
     let _other = Launch::new("one", voters.urls(), TTL).election("shard-{0..2}").start();

@@ -41,7 +41,7 @@ fn assert_legible(page: &mut Browser, name: &str) {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn timeline_shows_leaderships_gaps_and_reasons() {
     let voters = Voters::warmed_up(3, TTL);
     store_history(&voters, &varied_history());
@@ -95,7 +95,7 @@ fn timeline_shows_leaderships_gaps_and_reasons() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn timeline_fits_the_last_twenty_pods_and_keeps_names_as_text() {
     let name = |term: u64| format!("<img src=x> billing-reconciler-europe-west-7c9f8d6b5d-x2x{term}");
     let entry = |term: u64| {
@@ -118,7 +118,7 @@ fn timeline_fits_the_last_twenty_pods_and_keeps_names_as_text() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn timeline_of_a_shard_follows_a_crash() {
     let voters = Voters::warmed_up(3, TTL);
     let member = |name| Launch::new(name, voters.urls(), TTL).election("shard-{0..0}").start();
@@ -153,7 +153,7 @@ fn timeline_of_a_shard_follows_a_crash() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "tier 3: needs Chromium"]
 fn agent_has_a_timeline_for_a_campaign() {
     let voters = Voters::warmed_up(3, TTL);
     let folder = tempfile::tempdir().unwrap();

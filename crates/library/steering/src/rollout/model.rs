@@ -77,7 +77,7 @@ fn good_rollout_hands_over_once_unless_leader_is_deleted() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn broken_revision_exhausts_trials_and_rolls_back_without_handover() {
     let behaviors = [Behavior::CrashesAfter(Duration::ZERO), Behavior::NeverReady];
     for (broken, trials) in [1, MAX_TRIALS].into_iter().flat_map(|trials| behaviors.map(|one| (one, trials)))
@@ -102,7 +102,7 @@ fn broken_revision_exhausts_trials_and_rolls_back_without_handover() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn failed_revision_leads_only_until_proven_pod_returns() {
     for mut model in all_deployments() {
         model.roll_out(Behavior::NeverReady);
@@ -125,7 +125,7 @@ fn new_leader_gets_as_much_startup_time_as_last_trial_needed() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn rollback_to_now_broken_revision_stalls() {
     for mut model in all_deployments() {
         model.roll_out(GOOD);
@@ -169,7 +169,7 @@ fn fixed_revision_promptly_replaces_unready_first_revision() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn random_rollouts_converge_with_bounded_handovers() {
     let seeds = std::env::var("QUORATE_ROLLOUT_SEEDS").ok().and_then(|text| text.parse().ok());
     for (seed, trials) in (0..seeds.unwrap_or(SEEDS)).zip([1, MAX_TRIALS].into_iter().cycle()) {

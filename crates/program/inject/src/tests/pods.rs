@@ -157,7 +157,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 512, rng_seed: RngSeed::Fixed(53), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     fn inject_and_injector_give_same_pod_or_refusal(object in any_workload(), settings in any_settings()) {
         let (pod, owners) = pod_of(&object);
         prop_assert!(!has_candidate(&pod));

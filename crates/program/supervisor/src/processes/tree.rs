@@ -343,7 +343,7 @@ mod tests {
 
     /// About one search in 700 meets a process while it is being reaped.
     #[test]
-    #[ignore = "slow"]
+    #[ignore = "tier 2"]
     fn concurrent_reaping_never_yields_pid_zero() {
         let _busy = [ForkLoop::start(), ForkLoop::start()];
         for _ in 0..4_000 {

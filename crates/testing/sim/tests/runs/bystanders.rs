@@ -135,7 +135,7 @@ fn legacy_history_is_not_read_after_migration() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn full_history_does_not_cause_repeated_writes() {
     run(async |world| {
         world.plant_bug("GROUPS, MAX_PER_GROUP = 64, 256", "GROUPS, MAX_PER_GROUP = 64, 10");

@@ -39,7 +39,7 @@ fn pod_evictions_count_as_churn_after_rollout_without_trials() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn stalled_rollout_counts_crash_and_evictions_as_churn() {
     assert_churn(1 + 3, async |world| {
         let mut deployment = install_deployment(world, 2, Strategy::Default).await;

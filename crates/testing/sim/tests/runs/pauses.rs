@@ -191,7 +191,7 @@ fn silent_voter_delays_pause_all_by_one_timeout() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn pause_waits_for_longest_ttl_after_voter_data_loss() {
     for rejoins in [false, true] {
         run(async |world| {

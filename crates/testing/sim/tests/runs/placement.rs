@@ -180,7 +180,7 @@ fn lower_priority_keeps_shards_won_after_shutdown() {
 
 /// The note of a crashed member expires long before such a lease.
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn lower_priority_keeps_long_ttl_shard_won_after_crash() {
     run(async |world| {
         let start = |host, priority| {

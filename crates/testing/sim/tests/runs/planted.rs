@@ -236,7 +236,7 @@ fn oracle_detects_leaked_lock() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn oracle_detects_stuck_voter_change() {
     assert_fails_only_with_bug(Oracle::VoterChange, |has_bug| {
         World::run(0, 5, async |world| {

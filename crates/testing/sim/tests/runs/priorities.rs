@@ -66,7 +66,7 @@ fn returning_higher_priority_waits_for_handover() {
 
 /// Moving the work back and forth would do more harm than leaving it where it is.
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn failback_waits_until_flapping_site_is_stable() {
     run(async |world| {
         let stay_away = async |duration| {

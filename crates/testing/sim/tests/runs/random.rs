@@ -1,4 +1,4 @@
-//! Random runs, by the program that `make simulate-runtime` uses.
+//! Random runs, by the program behind `cargo sim`.
 
 use std::process::Command;
 
@@ -17,7 +17,7 @@ fn seed_is_deterministic_after_earlier_run_in_process() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn seed_is_deterministic_for_each_workload() {
     for workload in ["election", "set", "lock", "cron", "agent", "rollouts"] {
         let hash = || simulate(&["hashes", "1", "1", workload]);
@@ -45,13 +45,13 @@ fn random_run_passes_all_oracles() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn random_rollouts_pass_all_oracles() {
     simulate(&["run", "0", "2", "rollouts"]);
 }

@@ -45,7 +45,7 @@ fn rollout_with_leader_readiness_hands_over_once() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn hung_revision_gets_one_trial_and_rollback_keeps_leader() {
     assert_led_by(&[0, 1, 0], async |world| {
         let mut deployment = install_deployment(world, 2, Strategy::Default).await;
@@ -57,7 +57,7 @@ fn hung_revision_gets_one_trial_and_rollback_keeps_leader() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn killed_trial_counts_as_failed_until_operator_retries() {
     for releases in [false, true] {
         assert_led_by(&[0, 1, 0, 1], async |world| {
@@ -80,7 +80,7 @@ fn killed_trial_counts_as_failed_until_operator_retries() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn trial_result_survives_container_and_voter_restarts() {
     assert_led_by(&[0, 1, 0, 0], async |world| {
         let mut deployment = install_deployment(world, 1, Strategy::Default).await;
@@ -124,7 +124,7 @@ fn dead_trial_pod_does_not_delay_failover() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn concurrent_trial_requests_cause_one_trial() {
     // Both ask only if the one that should go first is the second to announce that.
     for seed in 0..4 {

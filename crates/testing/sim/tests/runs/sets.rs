@@ -34,7 +34,7 @@ async fn moves_until<const N: usize>(world: &World, hosts: [usize; N], expected:
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn shards_rebalance_after_join_shutdown_and_crash() {
     let history = run(async |world| {
         let start = |host| member(world, host, 12, |set| set);
@@ -136,7 +136,7 @@ fn single_voter_restart_moves_no_shard() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "tier 3"]
 fn shards_recover_while_waiting_in_request_queue_after_voter_restart() {
     restart_only_voter_under(600, 1);
 }

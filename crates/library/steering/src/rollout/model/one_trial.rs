@@ -71,7 +71,7 @@ fn killed_container_uses_up_trial() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "tier 2"]
 fn trial_timeout_adapts_and_doubles_on_retry_unless_explicit() {
     for (trials, timeout, start_s, expected) in [
         (1, TrialTimeout::Guessed(MINUTE), Some(2), [60, 120, 240]),
