@@ -122,10 +122,16 @@ fn timeline_tells_a_pause_from_the_time_without_a_leader() {
     page.wait_for_text("Paused by");
     eventually("the pause has ended", || !page.text().contains("Paused by"));
 
-    let time = |kind| format!("document.querySelector('.gap.{kind}')?.textContent");
-    let is_long = format!("/^([7-9]|\\d\\d) s$/.test({})", time("nobody"));
+    let last = |kind| format!("[...document.querySelectorAll('.gap.{kind}')].at(-1)");
+    let is_long = format!("/^([7-9]|\\d\\d) s$/.test({}?.textContent)", last("nobody"));
     eventually("the time without a leader grows", || page.evaluate(&is_long) == true);
-    assert_eq!(page.evaluate(&time("paused")), "5 s");
+    assert_eq!(page.evaluate(&format!("{}.textContent", last("paused"))), "5 s");
+    let [paused, nobody] = ["paused", "nobody"].map(|kind| format!("{}.getBoundingClientRect()", last(kind)));
+    assert_eq!(
+        page.evaluate(&format!("Math.abs({nobody}.left - {paused}.right) < 1")),
+        true,
+        "one follows the other"
+    );
     assert_fits_all_viewports(&mut page, "pause-and-gap");
 }
 

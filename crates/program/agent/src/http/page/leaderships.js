@@ -62,20 +62,27 @@ const gapUntilNow = (led, status) => {
   return { kind: 'nobody', ms: elapsed(led.to, status.now), end: status.now };
 };
 
-// Splits a gap into the time that was paused and the rest. Voters store no past pauses, so only a candidate that
+// Splits a gap into its pauses and the times around them. Voters store no past pauses, so only a candidate that
 // ran during a pause knows its length.
 const partsOf = (led, gap, { pause, pastPauses = [] }) => {
   if (gap.kind === 'unknown') return [gap];
   const end = Date.parse(gap.end);
-  let [reached, paused] = [gap.ms === null ? Date.parse(led.from) : end - gap.ms, 0];
-  for (const { since, until } of [...pastPauses, ...pause ? [pause] : []]) {
-    const to = Math.min(Date.parse(until), end);
-    paused += Math.max(0, to - Math.max(Date.parse(since), reached)) || 0;
+  const parts = [];
+  let reached = gap.ms === null ? Date.parse(led.from) : end - gap.ms;
+  const extend = (kind, to) => {
+    if (to - reached >= 1) parts.push({ kind, ms: gap.ms === null && !parts.length && kind === 'nobody' ? null : to - reached });
     reached = Math.max(reached, to);
+  };
+  for (const { since, until } of [...pastPauses, ...pause ? [pause] : []]) {
+    const [from, to] = [Date.parse(since), Math.min(Date.parse(until), end)];
+    if (to > Math.max(from, reached)) {
+      extend('nobody', from);
+      extend('paused', to);
+    }
   }
-  if (!paused) return [led.ended === 'pause' ? { kind: 'either', ms: gap.ms } : gap];
-  const rest = gap.ms === null ? null : gap.ms - paused;
-  return [{ kind: 'paused', ms: paused }, ...rest === null || rest >= 1 ? [{ kind: 'nobody', ms: rest }] : []];
+  if (!parts.length) return [led.ended === 'pause' ? { kind: 'either', ms: gap.ms } : gap];
+  extend('nobody', end);
+  return parts;
 };
 
 // The latest leaderships, oldest first.

@@ -18,8 +18,12 @@ const duration = (ms) => {
 };
 
 // Widths are logarithmic, so that seconds stay visible next to weeks.
-const width = (ms) => `${Math.ceil(100 * Math.log1p((ms ?? UNKNOWN_MS) / 1000)) + 1}fr`;
-const columnsOf = ({ ms, gap }) => `minmax(var(--min-bar), ${width(ms)}) ${gap ? `minmax(2px, ${width(gap.ms)})` : '0'}`;
+const width = (spans) => spans.reduce((sum, { ms }) => sum + Math.ceil(100 * Math.log1p((ms ?? UNKNOWN_MS) / 1000)) + 1, 0);
+const columnsOf = (led) => `minmax(var(--min-bar), ${width([led])}fr) ${led.gap ? `minmax(2px, ${width(led.gap.parts)}fr)` : '0'}`;
+// The parts of a gap share its column, so each leaves room for those before and after it.
+const marginsOf = (parts, index) => (
+  [parts.slice(0, index), parts.slice(index + 1)].map((others) => `${100 * width(others) / width(parts)}%`).join(' ')
+);
 const barColumn = (index) => 2 * index + 1;
 const gapColumn = (index) => 2 * index + 2;
 
@@ -32,8 +36,9 @@ const repeat = (parent, template, items, update) => {
   });
 };
 
-const drawTrack = (track, cells) => repeat(track, 'cell', cells, (cell, { column, text, kind = '' }) => {
+const drawTrack = (track, cells) => repeat(track, 'cell', cells, (cell, { column, margins = '', text, kind = '' }) => {
   cell.style.gridColumn = column;
+  cell.style.marginInline = margins;
   cell.className = kind;
   put(cell.firstChild, text);
 });
@@ -73,9 +78,9 @@ const drawLanes = (leaderships, candidates) => {
     name,
     kind: 'aside',
     cells: leaderships.flatMap(({ gap }, index) => (
-      (gap?.parts ?? []).filter((part) => part.kind === kind).map(({ ms }) => (
-        { column: gapColumn(index), text: duration(ms), kind: `gap ${kind}` }
-      ))
+      (gap?.parts ?? []).flatMap((part, place, parts) => (part.kind === kind ? [
+        { column: gapColumn(index), margins: marginsOf(parts, place), text: duration(part.ms), kind: `gap ${kind}` },
+      ] : []))
     )),
   })).filter(({ cells }) => cells.length);
 
