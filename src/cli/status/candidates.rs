@@ -18,7 +18,7 @@ fn describe_candidate(
 ) -> String {
     let priority = (*priority > 0).then(|| format!("priority {priority}"));
     let unable = unable.as_ref().map(|why| format!("cannot lead: {why}"));
-    let silent = silent_ms.map(|ms| format!("silent for {} s", ms / 1000));
+    let silent = silent_ms.map(|ms| format!("silent; its last status is {} s old", ms / 1000));
     let more: Vec<_> = priority.into_iter().chain(unable).chain(silent).collect();
     if more.is_empty() { identity.clone() } else { format!("{identity} ({})", more.join("; ")) }
 }

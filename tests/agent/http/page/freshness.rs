@@ -86,9 +86,9 @@ fn killed_leader_is_no_standby_after_the_takeover() {
     let (leader, _standby, mut page) = standby_page(&voters);
     leader.crash();
     page.wait_for_text("alpha leads");
-    page.wait_for_text("beta\tsilent for ");
+    page.wait_for_text("beta\tsilent; its last status is at least ");
     let status = command(&voters, &["status"]);
-    assert!(status.contains("alpha, beta (silent for "), "{status}");
+    assert!(status.contains("alpha, beta (silent; its last status is "), "{status}");
     assert_fits_all_viewports(&mut page, "silent");
 }
 

@@ -137,7 +137,7 @@ const showCandidates = ({ candidates = [] }, elections, describe, isUnsure) => {
   fill('candidates', sorted.map((one) => {
     const led = elections.filter((_, index) => leaders[index] === one);
     const role = led.length ? describe(led) : '';
-    const silence = !role && !one.isOwn && one.silentMs && `silent for ${seconds(one.silentMs)} or more`;
+    const silence = !role && !one.isOwn && one.silentMs && `silent; its last status is at least ${seconds(one.silentMs)} old`;
     const obstacle = role ? `${role}, but ${one.unable}` : `cannot lead: ${one.unable}`;
     const revision = one.revision && describeRevision(one.revision);
     const otherwise = isUnsure && !one.isOwn ? 'unknown' : 'standby';
