@@ -1,4 +1,4 @@
-//! The debug log alone explains why nobody leads. docs/operate/troubleshooting.md quotes the reasons.
+//! The debug log alone explains why nobody leads.
 
 use std::collections::BTreeMap;
 use std::fs;
