@@ -169,7 +169,7 @@ inline adopt(c, v, is_high) { take(c, v); store(v, is_high); acks(c) = 0; forget
               (PROMISE == ONE_LEADS || role[c] == verifying || aim(c) && !proved[c]) -> \
        printf("%c confirms candidate %d\n", 'a' + v, c); take(c, v); PUT(acks(c), v); store(v, IS_PICKED(c)); tidy() }
 
-/* Rule 7. Its last way relies on the leader's clock (guarantees.md, limits): a deposed leader does not use it. */
+/* Rule 7. Its last way relies on the leader's clock (protocol.md, section 15): a deposed leader does not use it. */
 #define LACKS(c) (role[c] == leading && ASKS(view[c], v) && !IN(held(c), v))
 #define MAY_ADOPT(c) (LACKS(c) && ANSWERS(c))
 #define ADOPTS(c) \

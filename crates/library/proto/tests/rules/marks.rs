@@ -121,7 +121,7 @@ fn server_clock_caps_wait_time_of_cloned_host() {
     });
 }
 
-/// docs/reference/guarantees.md documents this limit.
+/// docs/design/protocol.md §15 documents this limit.
 #[test]
 fn cloned_host_and_server_clock_step_allow_two_leaders() {
     assert!(has_two_leaders_after_key_expiry(Mutation::none(), true, true));

@@ -74,7 +74,7 @@ fn lock_waits_if_any_server_was_used() {
     assert_only_with_bug(Bug::SomeUnusedTrusted, |planted| has_two_holders(planted, 2));
 }
 
-/// docs/reference/guarantees.md documents this limit.
+/// docs/design/protocol.md §15 documents this limit.
 #[test]
 fn replacing_all_voters_with_unused_servers_allows_two_holders() {
     assert!(has_two_holders(Mutation::none(), 3));
