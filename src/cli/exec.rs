@@ -1,5 +1,7 @@
 //! `quorate exec`: run a command while leading.
 
+#[cfg(test)]
+mod decisions;
 mod lifecycle;
 mod roles;
 mod rollout;

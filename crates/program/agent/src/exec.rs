@@ -10,6 +10,7 @@ mod extension;
 mod job;
 mod other_runs;
 mod outcome;
+mod recording;
 mod settings;
 mod slots;
 mod termination_log;
@@ -28,6 +29,7 @@ pub use self::acquire::{Contender, wait_for_acquire_failure};
 pub use self::child::ChildArguments;
 use self::extension::SingleCommand;
 pub(crate) use self::other_runs::reads_history_first;
+pub use self::recording::decisions;
 use self::settings::watchdog;
 pub use self::settings::{CommandKind, ExecSettings, RolloutSettings};
 pub use self::validation::validate;
@@ -72,7 +74,7 @@ pub fn run(loaded: LoadedConfig, settings: &ExecSettings, supervision: Supervisi
     }
 
     let options = CampaignOptions {
-        policy: if settings.has_acquire_timeout() { LeasePolicy::Lock } else { LeasePolicy::Election },
+        policy: lease_policy(settings),
         work_policy: Some(settings.work_policy(&config)),
         ballot_store: ballot_file::lock_as_elector(&config, settings),
     };
@@ -122,4 +124,8 @@ fn container_stop_signals(settings: &ExecSettings, is_election_set: bool) -> Vec
     } else {
         Vec::new()
     }
+}
+
+fn lease_policy(settings: &ExecSettings) -> LeasePolicy {
+    if settings.has_acquire_timeout() { LeasePolicy::Lock } else { LeasePolicy::Election }
 }

@@ -31,14 +31,11 @@ pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
     }
     // Do not warn a job about `--pid-namespace never`: a cron job needs to see the host's processes, and cron
     // would mail the warning after each run.
-    if settings.pid_namespace == PidNamespace::Never && settings.kind == CommandKind::Service {
+    if warns_of_no_namespace(settings) {
         let risk = "if both processes of exec are killed, the children of the command run on";
         log("--pid-namespace", "never", risk);
     }
-    if settings.has_acquire_timeout()
-        && settings.on_exit == OnExit::Exit
-        && settings.on_lost == Some(OnLost::Restandby)
-    {
+    if warns_of_second_start(settings) {
         log("--on-lost", "restandby", "a job that was cut off may begin a second time");
     }
 }
@@ -49,4 +46,14 @@ fn log_risk_as_info(setting: &str, value: &str, risk: &str) {
 
 pub(crate) fn log_risk_as_warning(setting: &str, value: &str, risk: &str) {
     tracing::warn!(setting, value, "reduced safety: {risk}");
+}
+
+pub(crate) fn warns_of_no_namespace(settings: &ExecSettings) -> bool {
+    settings.pid_namespace == PidNamespace::Never && settings.kind == CommandKind::Service
+}
+
+pub(crate) fn warns_of_second_start(settings: &ExecSettings) -> bool {
+    settings.has_acquire_timeout()
+        && settings.on_exit == OnExit::Exit
+        && settings.on_lost == Some(OnLost::Restandby)
 }

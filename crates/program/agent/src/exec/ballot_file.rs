@@ -30,7 +30,7 @@ const NOTE_BYTES: usize = 256;
 
 /// Why a crash of this process costs the TTL.
 #[derive(Debug, thiserror::Error)]
-enum Obstacle {
+pub(super) enum Obstacle {
     #[error("--crash-release is never")]
     TurnedOff,
     #[error("the command is a job, or has --on-exit exit or --hold-at-least")]
@@ -75,7 +75,7 @@ pub(super) fn lock_as_elector(config: &Config, settings: &ExecSettings) -> Optio
     match path(config, settings).and_then(BallotFile::lock) {
         Ok(file) => Some(Box::new(file)),
         Err(obstacle) => {
-            if config.pod.is_some() || settings.state_dir.is_some() {
+            if logs_obstacle(config, settings) {
                 log_crash_costs_ttl(&config.election, &obstacle.to_string());
             }
             None
@@ -84,7 +84,7 @@ pub(super) fn lock_as_elector(config: &Config, settings: &ExecSettings) -> Optio
 }
 
 /// The file's path, unless something of a leadership would outlast the container.
-fn path(config: &Config, settings: &ExecSettings) -> Result<PathBuf, Obstacle> {
+pub(super) fn path(config: &Config, settings: &ExecSettings) -> Result<PathBuf, Obstacle> {
     if !settings.releases_after_crash {
         return Err(Obstacle::TurnedOff);
     }
@@ -108,6 +108,10 @@ fn path(config: &Config, settings: &ExecSettings) -> Result<PathBuf, Obstacle> {
         return Err(Obstacle::NotTmpfs);
     }
     Ok(directory.join(format!("ballot-{}", object_name(&config.election))))
+}
+
+pub(super) fn logs_obstacle(config: &Config, settings: &ExecSettings) -> bool {
+    config.pod.is_some() || settings.state_dir.is_some()
 }
 
 fn open(path: &Path) -> io::Result<File> {

@@ -38,24 +38,7 @@ impl SingleCommand {
         shutdown: CancellationToken,
         deadline_sender: DeadlineSender,
     ) -> Self {
-        plan.exits_on_failure = settings.exits_on_failure;
-
-        // No crash backoff with `--once`, because a Kubernetes Job limits and delays its own retries.
-        let counts_crashes = plan.exits_on_failure && !settings.is_once;
-        let crash_loop =
-            if counts_crashes { settings.state_dir.as_deref().map(CrashLoop::load) } else { None };
-        if let Some(crash_loop) = &crash_loop {
-            crash_loop.log_initial_delay(election);
-            plan.first_pause = crash_loop.first_pause();
-        }
-
-        let policy = ExitPolicy {
-            // A job succeeds only if its command does. A service succeeds if it was asked to stop.
-            on_shutdown: if settings.on_exit == OnExit::Exit { Exit::NotElected } else { Exit::Success },
-            conflict_code: settings.conflict_exit_code,
-            crash_loop,
-        };
-
+        let policy = complete_plan(&mut plan, settings, election);
         plan.task.nice = processes::raise_priority();
         Self { plan, policy, shutdown, deadline_sender }
     }
@@ -145,4 +128,23 @@ pub(super) fn for_set(
         Ok(ExitPolicy::on_shutdown(Exit::Success).exit(outcome))
     });
     Ok(CampaignExtension { gate_factory, companion, awaits_companion: true })
+}
+
+pub(super) fn complete_plan(plan: &mut CommandPlan, settings: &ExecSettings, election: &str) -> ExitPolicy {
+    plan.exits_on_failure = settings.exits_on_failure;
+
+    // No crash backoff with `--once`, because a Kubernetes Job limits and delays its own retries.
+    let counts_crashes = plan.exits_on_failure && !settings.is_once;
+    let crash_loop = if counts_crashes { settings.state_dir.as_deref().map(CrashLoop::load) } else { None };
+    if let Some(crash_loop) = &crash_loop {
+        crash_loop.log_initial_delay(election);
+        plan.first_pause = crash_loop.first_pause();
+    }
+
+    ExitPolicy {
+        // A job succeeds only if its command does. A service succeeds if it was asked to stop.
+        on_shutdown: if settings.on_exit == OnExit::Exit { Exit::NotElected } else { Exit::Success },
+        conflict_code: settings.conflict_exit_code,
+        crash_loop,
+    }
 }

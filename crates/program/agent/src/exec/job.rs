@@ -13,21 +13,13 @@ use crate::http_thread::{OnPortInUse, Port};
 /// service. The job then takes a free port, and leaves the Kubernetes publishers and the status file to the
 /// service.
 pub(super) fn bind_port(config: &mut Config, settings: &ExecSettings) -> Result<Port, BindError> {
-    // Nobody probes the port of a job, and cron would mail a warning after each run.
-    let taken = if settings.kind == CommandKind::Service {
-        OnPortInUse::UseFreePortAndWarn
-    } else {
-        OnPortInUse::UseFreePort
-    };
-
-    let is_inherited =
-        settings.kind == CommandKind::Job && !settings.keys_from_flags.contains(&"http.listen");
+    let (taken, is_inherited) = port_rules(settings);
     match Port::bind(config, taken) {
         Err(error) if error.is_address_in_use() && is_inherited => {
             let inherited = config.http.listen.port();
             config.http.listen.set_port(0);
             config.publishers = PublisherSettings::default();
-            config.status_file.take_if(|_| !settings.keys_from_flags.contains(&"statusFile"));
+            config.status_file.take_if(|_| inherits_status_file(settings));
 
             let port = Port::bind(config, taken)?;
             if let Advertise::Given(address) = &mut config.advertise
@@ -68,7 +60,7 @@ pub(super) fn log_warnings(settings: &ExecSettings) {
     }
 
     // A line with `--on-exit exit` that is typed at a terminal is a lock, whatever its environment.
-    let may_prompt = settings.kind != CommandKind::Service || settings.on_exit == OnExit::Exit;
+    let may_prompt = may_prompt(settings);
     if may_prompt && io::stdin().is_terminal() {
         tracing::warn!(
             "the command cannot read from this terminal: a question gets an empty answer, which may mean yes, and a \
@@ -78,4 +70,25 @@ pub(super) fn log_warnings(settings: &ExecSettings) {
         // A password prompt opens the terminal itself, even if the standard input is a pipe.
         tracing::warn!("the command cannot read from this terminal: if it prompts for a password, it hangs");
     }
+}
+
+pub(super) fn port_rules(settings: &ExecSettings) -> (OnPortInUse, bool) {
+    // Nobody probes the port of a job, and cron would mail a warning after each run.
+    let taken = if settings.kind == CommandKind::Service {
+        OnPortInUse::UseFreePortAndWarn
+    } else {
+        OnPortInUse::UseFreePort
+    };
+
+    let is_inherited =
+        settings.kind == CommandKind::Job && !settings.keys_from_flags.contains(&"http.listen");
+    (taken, is_inherited)
+}
+
+pub(super) fn inherits_status_file(settings: &ExecSettings) -> bool {
+    !settings.keys_from_flags.contains(&"statusFile")
+}
+
+pub(super) fn may_prompt(settings: &ExecSettings) -> bool {
+    settings.kind != CommandKind::Service || settings.on_exit == OnExit::Exit
 }

@@ -154,13 +154,21 @@ impl CommandPlan {
         demotion.into_iter().chain(pause)
     }
 
+    /// How long leftover processes may run after the command has exited with `code`.
+    #[must_use]
+    pub fn leftovers_timeout(&self, code: u8) -> Duration {
+        super::leftovers::timeout(self, code)
+    }
+
     /// Whether the command is meant to end by itself, and is not started again then.
-    pub(super) fn runs_once(&self) -> bool {
+    #[must_use]
+    pub fn runs_once(&self) -> bool {
         matches!(self.on_exit, OnExit::Exit | OnExit::Hold) && self.roles.is_none()
     }
 
     /// Whether the command runs once, and only if this candidate is elected in time.
-    pub(super) fn is_single_attempt(&self) -> bool {
+    #[must_use]
+    pub fn is_single_attempt(&self) -> bool {
         self.acquire != Acquire::Forever && self.on_exit == OnExit::Exit
     }
 }
