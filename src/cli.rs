@@ -42,11 +42,12 @@ use anyhow::Context;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
-use quorate_agent::exec::{ChildArguments, CommandKind};
+use quorate_agent::exec::ChildArguments;
 use quorate_agent::{Exit, Supervision};
 use quorate_host::style;
 use tokio::runtime;
 
+use command_kind::CommandKind;
 use flags::ConfigFlags;
 use quorate_config::masking::masked;
 use quorate_config::{Config, Environment, LoadedConfig, NameRequirement, load_with};

@@ -6,8 +6,18 @@
 use std::borrow::Cow;
 use std::ffi::OsString;
 
-use quorate_agent::exec::CommandKind;
 use quorate_config::{Environment, election_names, keys};
+
+/// Whether the command is a service or a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum CommandKind {
+    /// The environment and the configuration file are meant for this command.
+    Service,
+    /// A job, which may run inside a service. It leaves the service's variables, port and publishers alone.
+    Job,
+    /// The job that a pod exists for. The port and the Kubernetes publishers are its own.
+    PodJob,
+}
 
 pub(super) fn of(line: &[OsString], environment: &Environment) -> CommandKind {
     let is_given = |flag| !flag_values(line, flag).is_empty();

@@ -1,8 +1,10 @@
 //! `quorate exec`: run a command while leading.
 
+mod conflicts;
 #[cfg(test)]
 mod decisions;
 mod lifecycle;
+mod plan;
 mod roles;
 mod rollout;
 
@@ -14,12 +16,12 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, ValueEnum};
 use nix::sys::signal::Signal;
-use quorate_agent::exec::{self, CommandKind, ExecSettings};
+use quorate_agent::exec;
 use quorate_config::{Config, Environment, LogLevel, keys, once};
 use quorate_redis::MAX_SLOTS;
-use quorate_supervisor::gate::runner::{Acquire, OnExit, OnLost};
-use quorate_supervisor::isolation::PidNamespace;
+use quorate_supervisor::guardian;
 
+use super::command_kind::CommandKind;
 use super::flags::{ConfigFlags, parse_duration, parse_positive_duration};
 use super::health_flags::HealthFlags;
 use super::variables::{self, EnvFlagValues};
@@ -224,27 +226,37 @@ pub(super) fn execute(
         if arguments.once {
             arguments.configure_once(&mut loaded.config);
         }
-        let settings = arguments.settings(kind);
-        if let Err(error) = exec::validate(&settings, &loaded.config, supervision) {
-            output::print_error(&variables.replace_flags_with_variables(&error.message));
-            return Ok(error.exit);
+        let refuse = |message: &str, exit| {
+            output::print_error(&variables.replace_flags_with_variables(message));
+            Ok(exit)
+        };
+        // The guardian uses no decision that depends on `is_process_one`, which holds only for its child.
+        let plan = match plan::decide(arguments, kind, &loaded.config, guardian::is_process_one()) {
+            Ok(plan) => plan,
+            Err(conflict) => return refuse(conflict, Exit::Configuration),
+        };
+        // The child process skips this check, because its parent (the guardian) has made it.
+        if supervision.is_unguarded()
+            && let Err(error) = exec::check_commands(&plan.work)
+        {
+            return refuse(&error.message, error.exit);
         }
-        exec::run(loaded, &settings, supervision)
+        exec::run(loaded, &plan, supervision)
     })
 }
 
 impl ExecArguments {
-    fn keys_from_flags(&self) -> Vec<&'static str> {
-        self.config.0.values.iter().map(|(key, _)| key.path).collect()
+    /// Whether a flag sets this key of the configuration. Other keys may be inherited from a service.
+    fn sets_key(&self, path: &str) -> bool {
+        self.config.0.values.iter().any(|(key, _)| key.path == path)
     }
 
     /// Applies the defaults of `--once`. They override the file's values, which are meant for the host's
     /// services, but not flags or variables.
     fn configure_once(&self, config: &mut Config) {
         let environment = Environment::for_this_process();
-        let is_given = |path: &str| {
-            self.keys_from_flags().contains(&path) || environment.raw(&keys::environment_name(path)).is_some()
-        };
+        let is_given =
+            |path: &str| self.sets_key(path) || environment.raw(&keys::environment_name(path)).is_some();
         if !is_given("http.listen") {
             config.http.listen = (Ipv4Addr::LOCALHOST, 0).into();
             config.http.is_listen_given = true;
@@ -254,60 +266,6 @@ impl ExecArguments {
         }
         if !is_given("log.level") {
             config.log.level = LogLevel::Warn;
-        }
-    }
-
-    fn settings(&self, kind: CommandKind) -> ExecSettings {
-        let is_job = self.once || self.acquire_timeout.is_some();
-        let default_on_exit = if is_job { OnExitFlag::Exit } else { OnExitFlag::Release };
-        let default_hold = if self.once { once::default_hold(self.hold_at_most) } else { Duration::ZERO };
-        let default_namespace = if self.once { Namespace::Never } else { Namespace::Auto };
-
-        ExecSettings {
-            command: self.command.clone(),
-            kind,
-            keys_from_flags: self.keys_from_flags(),
-            is_once: self.once,
-            stop_signal: self.stop_signal,
-            on_exit: match self.on_exit.unwrap_or(default_on_exit) {
-                OnExitFlag::Release => OnExit::Release,
-                OnExitFlag::Restart => OnExit::Restart,
-                OnExitFlag::Exit => OnExit::Exit,
-                OnExitFlag::Hold => OnExit::Hold,
-            },
-            exits_on_failure: self.on_failure == OnFailureFlag::Exit,
-            on_lost: self.on_lost.map(|on_lost| match on_lost {
-                OnLostFlag::Restandby => OnLost::Restandby,
-                OnLostFlag::Exit => OnLost::Exit,
-            }),
-            state_dir: self.state_dir.clone(),
-            releases_after_crash: self.crash_release == CrashRelease::Auto,
-            acquire: match self.acquire_timeout {
-                Some(timeout) => Acquire::Within(timeout),
-                None if !self.once => Acquire::Forever,
-                None if self.limit == 1 => Acquire::Once {
-                    retries_failures: self.on_failure == OnFailureFlag::Exit,
-                    has_default_hold: self.hold_at_least.is_none(),
-                },
-                // With `--limit`, try once without the history check: the history does not show whether a
-                // slot was left for this host.
-                None => Acquire::Within(Duration::ZERO),
-            },
-            conflict_exit_code: self.conflict_exit_code.or(self.once.then_some(0)),
-            hold_at_least: self.hold_at_least.unwrap_or(default_hold),
-            hold_at_most: self.hold_at_most,
-            children_timeout: self.children_timeout,
-            limit: self.limit,
-            pid_namespace: match self.pid_namespace.unwrap_or(default_namespace) {
-                Namespace::Auto => PidNamespace::Auto,
-                Namespace::Always => PidNamespace::Always,
-                Namespace::Never => PidNamespace::Never,
-            },
-            roles: self.roles.roles(),
-            health: self.health.check(),
-            health_backoff: self.health.backoff,
-            lifecycle: self.lifecycle.lifecycle(),
-            rollout: self.rollout.settings(),
         }
     }
 }

@@ -10,11 +10,10 @@ use std::os::unix::ffi::OsStrExt;
 
 use clap::error::ErrorKind;
 use clap::{Arg, Parser};
-use quorate_agent::exec::CommandKind;
 use quorate_config::Environment;
 use quorate_config::service_flags::{SERVICE_FLAGS, variable};
 
-use super::command_kind::{flag_values, has_acquire_timeout};
+use super::command_kind::{CommandKind, flag_values, has_acquire_timeout};
 use super::{Arguments, clap_error_message};
 
 /// A command has one health check, so any of these flags overrides the variables of all four.

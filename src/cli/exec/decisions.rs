@@ -4,14 +4,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
+use std::fmt::Debug;
 
 use clap::{Args, Command, FromArgMatches};
 use fastrand::Rng;
-use quorate_agent::Supervision;
+use quorate_agent::exec::ExecPlan;
 use quorate_config::Environment;
 
-use super::ExecArguments;
-use crate::cli::command_kind;
+use super::{ExecArguments, plan};
+use crate::cli::command_kind::{self, CommandKind};
 
 /// The options and circumstances that decide whether a command is a job. Each may also be absent. All their
 /// combinations are tried.
@@ -71,17 +72,54 @@ fn decide(parser: &mut Command, words: &[&str]) -> Option<Decisions> {
     let kind = command_kind::of(&line, &environment);
     let arguments = ExecArguments::from_arg_matches(&parser.try_get_matches_from_mut(line).ok()?).unwrap();
     let config = quorate_config::load(&arguments.config.0, &environment).unwrap().config;
-    let settings = arguments.settings(kind);
-    if let Err(error) = quorate_agent::exec::validate(&settings, &config, Supervision::Unguarded) {
-        return Some([("refusal", error.message)].into());
-    }
-    let decisions = quorate_agent::exec::decisions(&settings, config, words.contains(&"process_one"));
-    Some(
-        [("refusal", "none".to_owned()), ("kind", format!("{kind:?}"))]
-            .into_iter()
-            .chain(decisions)
-            .collect(),
-    )
+    Some(match plan::decide(&arguments, kind, &config, words.contains(&"process_one")) {
+        Ok(plan) => decisions_of(kind, &plan),
+        Err(conflict) => [("refusal", conflict.to_owned())].into(),
+    })
+}
+
+fn decisions_of(kind: CommandKind, plan: &ExecPlan) -> Decisions {
+    let ExecPlan { rules, work_policy, port, log, .. } = plan;
+    let release =
+        plan.release_after_crash.as_ref().map_or_else(|why| format!("{why:?}"), |_| "Ok".to_owned());
+    let decisions: [(_, &dyn Debug); _] = [
+        ("refusal", &format_args!("none")),
+        ("kind", &kind),
+        ("elections", &plan.elections),
+        ("lease_policy", &plan.lease_policy),
+        ("acquire", &rules.acquire),
+        ("on_exit", &rules.on_exit),
+        ("runs_once", &rules.runs_once),
+        ("is_single_attempt", &rules.is_single_attempt),
+        ("on_lost", &rules.on_lost),
+        ("exits_on_failure", &rules.exits_on_failure),
+        ("hold_at_least", &rules.hold_at_least),
+        ("hold_at_most", &rules.hold_at_most),
+        ("holds_after_failure", &rules.holds_after_failure),
+        ("children_timeout_after_success", &rules.children_timeout_after_success),
+        ("children_timeout_after_failure", &rules.children_timeout_after_failure),
+        ("exit_on_shutdown", &plan.exit_on_shutdown),
+        ("conflict_exit_code", &plan.conflict_exit_code),
+        ("counts_crashes", &plan.crash_count_dir.is_some()),
+        ("release_after_crash", &format_args!("{release}")),
+        ("pid_namespace", &plan.work.pid_namespace),
+        ("catches_image_stop_signals", &plan.catches_image_stop_signals),
+        ("on_port_in_use", &port.on_port_in_use),
+        ("may_inherit_port", &port.may_inherit_port),
+        ("may_inherit_status_file", &port.may_inherit_status_file),
+        ("has_trials", &work_policy.revision.is_some()),
+        ("has_trials_in_set", &work_policy.revision.as_ref().is_some_and(|revision| revision.has_set)),
+        ("has_slots", &work_policy.has_slots),
+        ("waits_for_health_check", &work_policy.has_health_check),
+        ("unready_timeout", &work_policy.unready_timeout),
+        ("logs_risks_as_info", &log.logs_risks_as_info),
+        ("logs_ignored_variables", &log.logs_ignored_variables),
+        ("logs_crash_release_obstacle", &log.logs_crash_release_obstacle),
+        ("warns_of_no_namespace", &log.warns_of_no_namespace),
+        ("warns_of_second_start", &log.warns_of_second_start),
+        ("warns_of_prompts", &log.warns_of_prompts),
+    ];
+    decisions.map(|(name, value)| (name, format!("{value:?}"))).into()
 }
 
 /// The table, which remembers the rows that no combination has reached yet.

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_agent::exec::RolloutSettings;
 use quorate_steering::MAX_TRIALS;
 
 use crate::cli::flags::{parse_duration, parse_positive_duration};
@@ -16,44 +15,30 @@ use crate::cli::flags::{parse_duration, parse_positive_duration};
 pub(super) struct RolloutFlags {
     /// The revision of this pod, such as its label pod-template-hash. Empty: there are no trials
     #[arg(long, requires = "workload", value_name = "NAME")]
-    revision: Option<String>,
+    pub(super) revision: Option<String>,
     /// The workload that this pod belongs to; the same for all revisions
     #[arg(long, value_name = "NAMESPACE/KIND/NAME")]
-    workload: Option<String>,
+    pub(super) workload: Option<String>,
     /// How long work must be ready to prove its revision
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = parse_duration)]
-    min_ready: Duration,
+    pub(super) min_ready: Duration,
     /// How many trials a new revision gets, from 1 to 3. Each stops the old work, which has to start again if
     /// the trial fails
     #[arg(long, allow_hyphen_values = true, value_name = "N", default_value = "1", value_parser = parse_trials)]
-    trials: u32,
+    pub(super) trials: u32,
     /// Hand back to a proven revision if work on trial is not ready after this time [default: what the probes
     /// allow, plus 2m, or twice the time that the proven work took if that is longer; each
     /// `quorate switchover --to` doubles it]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_positive_duration)]
-    trial_timeout: Option<Duration>,
+    pub(super) trial_timeout: Option<Duration>,
     /// Hand over to a standby if the work fails its readiness probe for this time. Not with --on-exit exit,
     /// because a job would begin again
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "5m", value_parser = parse_positive_duration)]
-    unready_timeout: Duration,
+    pub(super) unready_timeout: Duration,
     /// On exit, append the reason why the revision has failed to this existing file
     /// [default: the container's terminationMessagePath]
     #[arg(long, value_name = "FILE")]
-    termination_log: Option<PathBuf>,
-}
-
-impl RolloutFlags {
-    pub(super) fn settings(&self) -> RolloutSettings {
-        RolloutSettings {
-            revision: self.revision.clone(),
-            workload: self.workload.clone(),
-            min_ready: self.min_ready,
-            trials: self.trials,
-            trial_timeout: self.trial_timeout,
-            unready_timeout: self.unready_timeout,
-            termination_log: self.termination_log.clone(),
-        }
-    }
+    pub(super) termination_log: Option<PathBuf>,
 }
 
 fn parse_trials(text: &str) -> Result<u32, String> {

@@ -10,42 +10,56 @@ mod extension;
 mod job;
 mod other_runs;
 mod outcome;
-mod recording;
-mod settings;
+mod plan;
 mod slots;
 mod termination_log;
-mod validation;
+
+use std::ffi::OsStr;
+use std::time::Duration;
 
 use anyhow::Context;
 use nix::sys::signal::Signal;
 use quorate_config::LoadedConfig;
-use quorate_proto::LeasePolicy;
-use quorate_steering::churn::revision_in_pod_name;
+use quorate_supervisor::crash_loop::CrashLoop;
+use quorate_supervisor::gate::health::HealthCheck;
 use quorate_supervisor::gate::runner::FORWARDED_SIGNALS;
 use quorate_supervisor::guardian::StopSignals;
-use quorate_supervisor::{isolation, processes, protections};
+use quorate_supervisor::{executable, isolation, processes, protections};
 
 pub use self::acquire::{Contender, wait_for_acquire_failure};
+pub use self::ballot_file::CrashReleaseObstacle;
 pub use self::child::ChildArguments;
 use self::extension::SingleCommand;
 pub(crate) use self::other_runs::reads_history_first;
-pub use self::recording::decisions;
-use self::settings::watchdog;
-pub use self::settings::{CommandKind, ExecSettings, RolloutSettings};
-pub use self::validation::validate;
-use crate::{CampaignContext, CampaignOptions, Exit, Supervision, campaign, process_split, reduced_safety};
+use self::outcome::ExitPolicy;
+use self::plan::watchdog;
+pub use self::plan::{Elections, ExecPlan, PortRules, StartLog, Work};
+use crate::{
+    CampaignContext, CampaignOptions, Exit, StartError, Supervision, campaign, process_split, reduced_safety,
+};
 
-/// Campaigns, and runs the command while leading, until the process ends. The settings must have passed
-/// [`validate`]. Must be called before there is a second thread.
+/// Checks that the commands of the work can be run. Call this before [`run`].
+///
+/// # Errors
+///
+/// The first command that cannot be run.
+pub fn check_commands(work: &Work) -> Result<(), StartError> {
+    executable::check_command(work.command.first().map_or(OsStr::new(""), |name| name))?;
+    let roles = work.roles.iter().flat_map(|roles| [roles.promote.as_str(), roles.demote.as_str()]);
+    let mut lines = roles.chain(work.health.as_ref().and_then(HealthCheck::shell_line));
+    Ok(lines.try_for_each(executable::check_shell_line)?)
+}
+
+/// Campaigns, and runs the command while leading, until the process ends. Must be called before there is a
+/// second thread.
 ///
 /// # Errors
 ///
 /// If a part of the candidate or of the supervisor cannot start, or ends unexpectedly.
-pub fn run(loaded: LoadedConfig, settings: &ExecSettings, supervision: Supervision) -> anyhow::Result<Exit> {
-    let is_election_set = loaded.config.election_set.is_some();
+pub fn run(loaded: LoadedConfig, plan: &ExecPlan, supervision: Supervision) -> anyhow::Result<Exit> {
     if supervision.is_unguarded() {
-        let _lock = ballot_file::lock_as_guardian(&loaded.config, settings);
-        let container_runtime_signals = &container_stop_signals(settings, is_election_set);
+        let _lock = ballot_file::lock_as_guardian(&loaded.config, plan);
+        let container_runtime_signals = &container_stop_signals(plan);
         return process_split::run_guardian(
             &loaded.config,
             StopSignals { kinds: &stop_signals(), container_runtime_signals },
@@ -54,49 +68,60 @@ pub fn run(loaded: LoadedConfig, settings: &ExecSettings, supervision: Supervisi
 
     let (deadline_sender, stops) = supervision.init_process(&stop_signals(), &FORWARDED_SIGNALS)?;
     // The command must not inherit an ignored stop signal.
-    processes::stop_ignoring_signal(settings.stop_signal.unwrap_or(Signal::SIGTERM))
+    processes::stop_ignoring_signal(plan.work.stop_signal.unwrap_or(Signal::SIGTERM))
         .context("--stop-signal cannot be used")?;
-    let isolation = isolation::choose(settings.pid_namespace, settings.lifecycle.runs_commands())?;
+    let isolation = isolation::choose(plan.work.pid_namespace, plan.work.lifecycle.runs_commands())?;
 
     let (mut config, _log_guard) = campaign::init_logging_without_safety_warnings(loaded)?;
     protections::log(&config.election, watchdog(&config), isolation, &deadline_sender);
-    reduced_safety::log_for_exec(&config, settings);
-    job::log_warnings(settings);
+    reduced_safety::log_for_exec(&config, plan.log);
+    job::log_warnings(plan);
 
+    config.revision.clone_from(&plan.revision);
     if let Some(pod) = &mut config.pod {
-        pod.workload.clone_from(&settings.rollout.workload);
-        // The flag comes last, because it may name a version that stays the same in a rollout.
-        let revision_flag = settings.rollout.revision.clone().filter(|name| !name.is_empty());
-        config.revision = config.revision.or_else(|| revision_in_pod_name(&pod.name)).or(revision_flag);
+        pod.workload.clone_from(&plan.workload);
     }
-    if settings.limit > 1 {
-        config.election_set = Some(slots::elections(&config.election, settings.limit));
+    if let Elections::Slots(limit) = plan.elections {
+        config.election_set = Some(slots::elections(&config.election, limit));
     }
 
     let options = CampaignOptions {
-        policy: lease_policy(settings),
-        work_policy: Some(settings.work_policy(&config)),
-        ballot_store: ballot_file::lock_as_elector(&config, settings),
+        policy: plan.lease_policy,
+        work_policy: Some(plan.work_policy.clone()),
+        ballot_store: ballot_file::lock_as_elector(&config, plan),
     };
-    let port = job::bind_port(&mut config, settings)?;
+    let port = job::bind_port(&mut config, plan.port)?;
 
+    let is_set = plan.elections == Elections::Set;
     let mut elections = None;
     let exit = campaign(&config, port, stops, options, |CampaignContext { address, directory, shutdown }| {
         elections = Some(directory);
-        let plan = settings.command_plan(&config, isolation, address);
-        if is_election_set {
-            return extension::for_set(plan, &config, shutdown);
+        let crash_loop = plan.crash_count_dir.as_deref().map(CrashLoop::load);
+        let crash_loop = crash_loop.inspect(|crashes| crashes.log_initial_delay(&config.election));
+        let first_pause = crash_loop.as_ref().map_or(Duration::ZERO, CrashLoop::first_pause);
+        // The runner's thread inherits the priority; the other threads already run. In a set, each child
+        // process raises its own priority, and fills in the nice value.
+        let nice = if is_set { 0 } else { processes::raise_priority() };
+
+        let command = plan.command_plan(&config, isolation, address, nice, first_pause);
+        let policy = ExitPolicy {
+            on_shutdown: plan.exit_on_shutdown,
+            conflict_code: plan.conflict_exit_code,
+            crash_loop,
+        };
+        if is_set {
+            return extension::for_set(command, policy, &config, shutdown);
         }
-        let command = SingleCommand::new(plan, settings, &config.election, shutdown, deadline_sender);
-        Ok(if settings.limit > 1 {
-            command.for_slots(&config.election, settings.limit)
+        let command = SingleCommand { plan: command, policy, shutdown, deadline_sender };
+        Ok(if let Elections::Slots(limit) = plan.elections {
+            command.for_slots(&config.election, limit)
         } else {
             command.for_election()
         })
     });
 
     if let Some(directory) = elections {
-        termination_log::write_revision_failure(&directory, settings.rollout.termination_log.as_deref());
+        termination_log::write_revision_failure(&directory, plan.termination_log.as_deref());
     }
     exit
 }
@@ -110,22 +135,13 @@ fn stop_signals() -> Vec<Signal> {
 
 /// The signals by which a container runtime may stop a pod. If such a signal were only forwarded, the work
 /// would stop without its hook, and the kubelet might kill the container before the lease is released.
-fn container_stop_signals(settings: &ExecSettings, is_election_set: bool) -> Vec<Signal> {
+fn container_stop_signals(plan: &ExecPlan) -> Vec<Signal> {
     /// The stop signals of common images: SIGQUIT for nginx and php-fpm, SIGUSR1 for haproxy, SIGWINCH for
     /// httpd.
     const IMAGE_STOP_SIGNALS: [Signal; 3] = [Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGWINCH];
-    // With a set of elections or `--promote`, and without `--stop-signal`, the image's stop signal reaches
-    // the command only by forwarding. So it is caught as a request to shut down only if there is a pre-stop
-    // hook.
-    let forwards_stop_signal = settings.stop_signal.is_some() || !is_election_set && settings.roles.is_none();
-    let is_in_pod = settings.state_dir.is_some();
-    if is_in_pod && forwards_stop_signal || settings.lifecycle.pre_stop.is_some() {
-        stop_signals().into_iter().chain(IMAGE_STOP_SIGNALS).chain(settings.stop_signal).collect()
+    if plan.catches_image_stop_signals {
+        stop_signals().into_iter().chain(IMAGE_STOP_SIGNALS).chain(plan.work.stop_signal).collect()
     } else {
         Vec::new()
     }
-}
-
-fn lease_policy(settings: &ExecSettings) -> LeasePolicy {
-    if settings.has_acquire_timeout() { LeasePolicy::Lock } else { LeasePolicy::Election }
 }

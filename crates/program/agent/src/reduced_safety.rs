@@ -5,10 +5,8 @@
 
 use quorate_config::{Config, SINGLE_VOTER_WARNING, Watchdog, risk_of_trust};
 use quorate_redis::Listed;
-use quorate_supervisor::gate::runner::{OnExit, OnLost};
-use quorate_supervisor::isolation::PidNamespace;
 
-use crate::exec::{CommandKind, ExecSettings};
+use crate::exec::StartLog;
 
 /// Logs the risky settings that `run`, `exec` and `agent` share.
 pub(crate) fn log_for_voters(config: &Config, log: fn(&str, &str, &str)) {
@@ -21,21 +19,18 @@ pub(crate) fn log_for_voters(config: &Config, log: fn(&str, &str, &str)) {
 }
 
 /// Logs the risky settings of [`log_for_voters`], and those specific to `exec`.
-pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
-    // With `--once`, log at info level, because cron would mail a warning after each healthy run.
-    let log = if settings.is_once { log_risk_as_info } else { log_risk_as_warning };
+pub(crate) fn log_for_exec(config: &Config, start: StartLog) {
+    let log = if start.logs_risks_as_info { log_risk_as_info } else { log_risk_as_warning };
     log_for_voters(config, log);
     if let Some(kind @ (Watchdog::None | Watchdog::Exit)) = config.watchdog {
         let risk = "if this process is suspended, the command runs on while another candidate leads";
         log("watchdog", kind.word(), risk);
     }
-    // Do not warn a job about `--pid-namespace never`: a cron job needs to see the host's processes, and cron
-    // would mail the warning after each run.
-    if warns_of_no_namespace(settings) {
+    if start.warns_of_no_namespace {
         let risk = "if both processes of exec are killed, the children of the command run on";
         log("--pid-namespace", "never", risk);
     }
-    if warns_of_second_start(settings) {
+    if start.warns_of_second_start {
         log("--on-lost", "restandby", "a job that was cut off may begin a second time");
     }
 }
@@ -46,14 +41,4 @@ fn log_risk_as_info(setting: &str, value: &str, risk: &str) {
 
 pub(crate) fn log_risk_as_warning(setting: &str, value: &str, risk: &str) {
     tracing::warn!(setting, value, "reduced safety: {risk}");
-}
-
-pub(crate) fn warns_of_no_namespace(settings: &ExecSettings) -> bool {
-    settings.pid_namespace == PidNamespace::Never && settings.kind == CommandKind::Service
-}
-
-pub(crate) fn warns_of_second_start(settings: &ExecSettings) -> bool {
-    settings.has_acquire_timeout()
-        && settings.on_exit == OnExit::Exit
-        && settings.on_lost == Some(OnLost::Restandby)
 }

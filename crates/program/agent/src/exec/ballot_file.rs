@@ -18,19 +18,19 @@ use quorate_config::Config;
 use quorate_proto::whole_ms;
 use quorate_redis::object_name;
 use quorate_runtime::{BallotStore, NotedBallot, log_crash_costs_ttl};
-use quorate_supervisor::gate::runner::OnExit;
 use quorate_supervisor::guardian;
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::process::{FlockType, fcntl_getlk};
 
-use super::ExecSettings;
+use super::ExecPlan;
 
 /// Each note is padded to this length, so that one write replaces it.
 const NOTE_BYTES: usize = 256;
 
-/// Why a crash of this process costs the TTL.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum Obstacle {
+/// Why the options of `exec` rule out a release after a crash.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the message describes each variant")]
+pub enum CrashReleaseObstacle {
     #[error("--crash-release is never")]
     TurnedOff,
     #[error("the command is a job, or has --on-exit exit or --hold-at-least")]
@@ -43,6 +43,13 @@ pub(super) enum Obstacle {
     StatusFile,
     #[error("there is no --state-dir")]
     NoDirectory,
+}
+
+/// Why a crash of this process costs the TTL.
+#[derive(Debug, thiserror::Error)]
+enum Obstacle {
+    #[error(transparent)]
+    Options(#[from] CrashReleaseObstacle),
     #[error("--state-dir is not on tmpfs: use an emptyDir with `medium: Memory`")]
     NotTmpfs,
     #[error("Quorate is not process 1: an init starts it, or the pod has shareProcessNamespace or hostPID")]
@@ -63,19 +70,19 @@ struct BallotFile {
 
 /// Creates and locks the file for the guardian, which must keep the result while it lives. The elector reports
 /// why this has failed.
-pub(super) fn lock_as_guardian(config: &Config, settings: &ExecSettings) -> Option<File> {
+pub(super) fn lock_as_guardian(config: &Config, plan: &ExecPlan) -> Option<File> {
     (std::process::id() == 1).then_some(())?;
-    let file = open(&path(config, settings).ok()?).ok()?;
+    let file = open(&path(config, plan).ok()?).ok()?;
     fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive).ok()?;
     Some(file)
 }
 
 /// Locks the file for the elector. If that is not possible, says why in the log of a pod.
-pub(super) fn lock_as_elector(config: &Config, settings: &ExecSettings) -> Option<Box<dyn BallotStore>> {
-    match path(config, settings).and_then(BallotFile::lock) {
+pub(super) fn lock_as_elector(config: &Config, plan: &ExecPlan) -> Option<Box<dyn BallotStore>> {
+    match path(config, plan).and_then(BallotFile::lock) {
         Ok(file) => Some(Box::new(file)),
         Err(obstacle) => {
-            if logs_obstacle(config, settings) {
+            if plan.log.logs_crash_release_obstacle {
                 log_crash_costs_ttl(&config.election, &obstacle.to_string());
             }
             None
@@ -83,35 +90,14 @@ pub(super) fn lock_as_elector(config: &Config, settings: &ExecSettings) -> Optio
     }
 }
 
-/// The file's path, unless something of a leadership would outlast the container.
-pub(super) fn path(config: &Config, settings: &ExecSettings) -> Result<PathBuf, Obstacle> {
-    if !settings.releases_after_crash {
-        return Err(Obstacle::TurnedOff);
-    }
-    if settings.has_acquire_timeout() || settings.on_exit == OnExit::Exit || !settings.hold_at_least.is_zero()
-    {
-        return Err(Obstacle::Job);
-    }
-    if config.election_set.is_some() || settings.limit > 1 {
-        return Err(Obstacle::SeveralElections);
-    }
-    if settings.roles.is_some() {
-        return Err(Obstacle::Roles);
-    }
-    if config.status_file.is_some() {
-        return Err(Obstacle::StatusFile);
-    }
-
-    let directory = settings.state_dir.as_deref().ok_or(Obstacle::NoDirectory)?;
+/// The file's path, if the plan allows a release and its directory is suitable.
+fn path(config: &Config, plan: &ExecPlan) -> Result<PathBuf, Obstacle> {
+    let directory = plan.release_after_crash.clone()?;
     // Elsewhere, erasing the note could block or fail, and a lock could be lost while its holder lives.
-    if statfs(directory).map_err(io::Error::from)?.filesystem_type() != TMPFS_MAGIC {
+    if statfs(&directory).map_err(io::Error::from)?.filesystem_type() != TMPFS_MAGIC {
         return Err(Obstacle::NotTmpfs);
     }
     Ok(directory.join(format!("ballot-{}", object_name(&config.election))))
-}
-
-pub(super) fn logs_obstacle(config: &Config, settings: &ExecSettings) -> bool {
-    config.pod.is_some() || settings.state_dir.is_some()
 }
 
 fn open(path: &Path) -> io::Result<File> {

@@ -6,43 +6,27 @@
 
 use anyhow::{Context, bail};
 use quorate_config::Config;
-use quorate_supervisor::crash_loop::CrashLoop;
-use quorate_supervisor::gate::runner::{self, CommandPlan, ExecOutcome, OnExit};
+use quorate_supervisor::gate::runner::{self, CommandPlan, ExecOutcome};
 use quorate_supervisor::guardian::DeadlineSender;
-use quorate_supervisor::processes;
 use quorate_supervisor::set::{CommandSet, SetPlan};
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
+use super::ChildArguments;
 use super::outcome::ExitPolicy;
 use super::slots::Slots;
-use super::{ChildArguments, ExecSettings};
+use crate::CampaignExtension;
 use crate::election_adapter::LocalElection;
-use crate::{CampaignExtension, Exit};
 
 /// The command of an `exec` that runs only one. A thread of this process, the runner, starts and stops it.
 pub(super) struct SingleCommand {
-    plan: CommandPlan,
-    policy: ExitPolicy,
-    shutdown: CancellationToken,
-    deadline_sender: DeadlineSender,
+    pub(super) plan: CommandPlan,
+    pub(super) policy: ExitPolicy,
+    pub(super) shutdown: CancellationToken,
+    pub(super) deadline_sender: DeadlineSender,
 }
 
 impl SingleCommand {
-    /// Raises the priority of the calling thread, which the runner's thread inherits. The other threads
-    /// already run.
-    pub(super) fn new(
-        mut plan: CommandPlan,
-        settings: &ExecSettings,
-        election: &str,
-        shutdown: CancellationToken,
-        deadline_sender: DeadlineSender,
-    ) -> Self {
-        let policy = complete_plan(&mut plan, settings, election);
-        plan.task.nice = processes::raise_priority();
-        Self { plan, policy, shutdown, deadline_sender }
-    }
-
     /// Builds the extension for a single election. The runner starts when the election is added.
     pub(super) fn for_election(self) -> CampaignExtension<'static> {
         let Self { plan, policy, shutdown, deadline_sender } = self;
@@ -109,6 +93,7 @@ impl SingleCommand {
 /// main runtime.
 pub(super) fn for_set(
     plan: CommandPlan,
+    policy: ExitPolicy,
     config: &Config,
     shutdown: CancellationToken,
 ) -> anyhow::Result<CampaignExtension<'static>> {
@@ -125,26 +110,7 @@ pub(super) fn for_set(
     });
     let companion = Box::pin(async move {
         let outcome = supervising.await.context("the task of a command failed")?;
-        Ok(ExitPolicy::on_shutdown(Exit::Success).exit(outcome))
+        Ok(policy.exit(outcome))
     });
     Ok(CampaignExtension { gate_factory, companion, awaits_companion: true })
-}
-
-pub(super) fn complete_plan(plan: &mut CommandPlan, settings: &ExecSettings, election: &str) -> ExitPolicy {
-    plan.exits_on_failure = settings.exits_on_failure;
-
-    // No crash backoff with `--once`, because a Kubernetes Job limits and delays its own retries.
-    let counts_crashes = plan.exits_on_failure && !settings.is_once;
-    let crash_loop = if counts_crashes { settings.state_dir.as_deref().map(CrashLoop::load) } else { None };
-    if let Some(crash_loop) = &crash_loop {
-        crash_loop.log_initial_delay(election);
-        plan.first_pause = crash_loop.first_pause();
-    }
-
-    ExitPolicy {
-        // A job succeeds only if its command does. A service succeeds if it was asked to stop.
-        on_shutdown: if settings.on_exit == OnExit::Exit { Exit::NotElected } else { Exit::Success },
-        conflict_code: settings.conflict_exit_code,
-        crash_loop,
-    }
 }

@@ -15,7 +15,6 @@ mod health_wait;
 mod kill_deadline;
 mod leader_run;
 mod lease;
-mod leftovers;
 mod outer_leases;
 mod plan;
 mod policy;
@@ -60,7 +59,7 @@ use spawner::Spawner;
 pub use super::signal_forwarding::FORWARDED_SIGNALS;
 pub use outer_leases::OuterLeases;
 pub(super) use plan::set_environment;
-pub use plan::{Acquire, CommandPlan, ELECTION_PLACEHOLDER, Environment, OnExit, OnLost};
+pub use plan::{Acquire, CommandPlan, ELECTION_PLACEHOLDER, Environment, OnExit, OnLost, RunRules};
 pub use policy::Backoffs;
 pub(crate) use priority::{CpuQuotaScan, CpuQuotaSource};
 pub use report::Report;
@@ -208,7 +207,7 @@ impl Runner {
     /// Waits until this candidate leads; no command runs meanwhile. Returns `None` if the election has ended.
     async fn stand_by(&mut self) -> Option<Term> {
         let mut acquire_failure =
-            self.link.election.acquire_failure(self.plan.acquire, self.policy.min_hold());
+            self.link.election.acquire_failure(self.plan.rules.acquire, self.policy.min_hold());
 
         loop {
             let is_campaigning = self.policy.is_campaigning();
@@ -347,7 +346,7 @@ impl Runner {
         self.link.report(Report::Work(term, WorkState::Stopped));
         match interruption {
             Interruption::Close(reason, done) => {
-                if reason != EndReason::Resigned && self.plan.on_lost == OnLost::Exit {
+                if reason != EndReason::Resigned && self.plan.rules.on_lost == OnLost::Exit {
                     self.policy.exit_with(ExecOutcome::Lost);
                 }
                 // Sending fails only if the election no longer waits for the work to stop.
@@ -372,7 +371,7 @@ impl Runner {
         }
         if let Some(outcome) = self.policy.outcome_of(&command_exit) {
             self.policy.exit_with(outcome);
-        } else if command_exit.reason.is_none() && !self.plan.runs_once() {
+        } else if command_exit.reason.is_none() && !self.plan.rules.runs_once {
             let pause = self.policy.back_off(&command_exit);
             tracing::info!(election = %self.link.name(), pause_ms = whole_ms(pause),
                 "handing over: the command has ended");
@@ -394,8 +393,8 @@ impl Runner {
     ) -> Option<oneshot::Sender<()>> {
         let end = started_at.plus(self.policy.min_hold());
         let left = end.observer_elapsed(clock::now().at);
-        let is_retried = command_exit.has_failed && !self.plan.holds_after_failure;
-        if left.is_zero() || is_retried || self.plan.on_exit == OnExit::Hold {
+        let is_retried = command_exit.has_failed && !self.plan.rules.holds_after_failure;
+        if left.is_zero() || is_retried || self.plan.rules.on_exit == OnExit::Hold {
             return None;
         }
 
@@ -404,8 +403,8 @@ impl Runner {
         match self.lead_without_command(Some(end)).await? {
             Interruption::Close(reason, done) => {
                 // The job is done, so a lost leadership matters only for `--on-lost`.
-                let is_lost = reason != EndReason::Resigned && self.plan.on_exit == OnExit::Release;
-                command_exit.reason = (is_lost && self.plan.on_lost == OnLost::Exit).then_some(reason);
+                let is_lost = reason != EndReason::Resigned && self.plan.rules.on_exit == OnExit::Release;
+                command_exit.reason = (is_lost && self.plan.rules.on_lost == OnLost::Exit).then_some(reason);
                 Some(done)
             }
             Interruption::Signal(_) => {

@@ -337,11 +337,13 @@ impl ElectionCommand {
 
         match child.outcome {
             _ if child.is_exit_requested => {}
-            Some(ChildOutcome::Command(code)) if plan.on_exit == OnExit::Exit => {
+            Some(ChildOutcome::Command(code)) if plan.rules.on_exit == OnExit::Exit => {
                 let outcome = ExecOutcome::Command(ProcessExit { code, signal: None });
                 self.shared.shut_down(self.leadership.election(), outcome, "--on-exit");
             }
-            Some(ChildOutcome::Lost) | None if plan.on_lost == OnLost::Exit && child.has_lost_lease() => {
+            Some(ChildOutcome::Lost) | None
+                if plan.rules.on_lost == OnLost::Exit && child.has_lost_lease() =>
+            {
                 self.shared.shut_down(self.leadership.election(), ExecOutcome::Lost, "--on-lost");
             }
             _ if is_expected => {}

@@ -70,7 +70,7 @@ impl CommandExit {
         };
 
         if let Some(term) = term
-            && plan.on_exit == OnExit::Hold
+            && plan.rules.on_exit == OnExit::Hold
             && result.exit_code == Some(0)
         {
             // With `--on-exit hold`, success makes the leader ready, even if no probe has passed yet.
@@ -101,7 +101,7 @@ impl CommandExit {
             Some(term) if command_exit.is_fatal_failure(plan) && !work.is_past_max_hold => {
                 link.report(Report::JobEnded(term, JobEnd::Failed));
             }
-            Some(term) if plan.on_exit == OnExit::Exit => {
+            Some(term) if plan.rules.on_exit == OnExit::Exit => {
                 if let Some(end) = job_end(plan, work, result) {
                     link.report(Report::JobEnded(term, end));
                 }
@@ -116,7 +116,7 @@ impl CommandExit {
     fn warn_if_incomplete(&self, plan: &CommandPlan, election: &str, work: &ProcessTree, term: Option<Term>) {
         let reason =
             self.reason.map_or(if work.is_past_max_hold { "overdue" } else { "signal" }, end_reason_str);
-        if plan.runs_once() && !work.is_past_max_hold {
+        if plan.rules.runs_once && !work.is_past_max_hold {
             tracing::warn!(%election, term, code = self.ended.code, reason,
                 "the job was stopped before its end, and may be incomplete");
         }
@@ -131,8 +131,8 @@ impl CommandExit {
     /// because of a probe or hook must not run again either: a Kubernetes Job counts one attempt per
     /// container.
     pub(super) fn is_fatal_failure(&self, plan: &CommandPlan) -> bool {
-        let is_stopped_job = plan.on_exit == OnExit::Exit && self.reason.is_some();
-        self.has_failed && (plan.exits_on_failure || is_stopped_job)
+        let is_stopped_job = plan.rules.on_exit == OnExit::Exit && self.reason.is_some();
+        self.has_failed && (plan.rules.exits_on_failure || is_stopped_job)
     }
 }
 
@@ -142,7 +142,7 @@ fn job_end(plan: &CommandPlan, work: &ProcessTree, result: RunResult) -> Option<
         Some(0) if result.cut_off.is_none() => Some(JobEnd::Completed),
         Some(0) => Some(JobEnd::Interrupted),
         Some(_) => Some(JobEnd::Failed),
-        None if work.is_past_max_hold || plan.is_single_attempt() => Some(JobEnd::Interrupted),
+        None if work.is_past_max_hold || plan.rules.is_single_attempt => Some(JobEnd::Interrupted),
         None => None,
     }
 }

@@ -14,9 +14,9 @@ use tokio_util::sync::CancellationToken;
 use super::kill_deadline::KillDeadline;
 use super::lease::Lease;
 use super::policy::SupervisionPolicy;
-use super::process_tree::{KILL_RETRY_INTERVAL, KillReason, ProcessTree};
+use super::process_tree::{CHILDREN_TIMEOUT_REASON, KILL_RETRY_INTERVAL, KillReason, ProcessTree};
 use super::spawner::Spawner;
-use super::{CommandPlan, ElectionLink, GateCommand, OnExit, Report, leftovers, stops_standby};
+use super::{CommandPlan, ElectionLink, GateCommand, OnExit, Report, stops_standby};
 use crate::gate::kill_timer::KillTimer;
 use crate::gate::probes::ProbeFailure;
 use crate::guardian::container_stop_signal;
@@ -85,7 +85,7 @@ impl LeaderRun {
             kill_deadline: None,
             reason: None,
             scheduled_wakeup: now,
-            max_hold_deadline: plan.hold_at_most.map(|longest| now.plus(longest)),
+            max_hold_deadline: plan.rules.hold_at_most.map(|longest| now.plus(longest)),
             children_deadline: None,
             pre_stop: None,
         })
@@ -145,7 +145,7 @@ impl LeaderRun {
             self.work.signal_leftovers(&self.plan, kill_deadline, Some(claim), now.at);
         }
 
-        let is_kept = self.plan.on_exit == OnExit::Hold
+        let is_kept = self.plan.rules.on_exit == OnExit::Hold
             || now.at.is_before(self.work.started_at.plus(policy.min_hold()));
         if self.reason.is_none() && !is_kept {
             policy.resign_if_stuck(&mut self.work, now.at);
@@ -158,14 +158,14 @@ impl LeaderRun {
         let Some(ended) = self.work.exit_status else { return };
         if self.children_deadline.is_none() {
             // With `--on-exit hold`, the leader stays ready after its command has succeeded.
-            let is_holding = self.plan.on_exit == OnExit::Hold && ended.code == 0;
+            let is_holding = self.plan.rules.on_exit == OnExit::Hold && ended.code == 0;
             let state = if is_holding { WorkState::Ready } else { WorkState::Stopping };
             self.link.report(Report::Work(self.lease.term, state));
             // A forwarded signal that has stopped the command is meant for its leftover processes, too.
             if let Some(left) = self.work.remaining_drain_time(self.plan.task.drain_timeout) {
                 return self.tighten_kill_deadline(KillDeadline::after_drain(now, left));
             }
-            self.children_deadline = Some(now.plus(leftovers::timeout(&self.plan, ended.code)));
+            self.children_deadline = Some(now.plus(self.plan.rules.children_timeout(ended.code)));
         }
         let is_past_max_hold = self.max_hold_deadline.is_some_and(|deadline| !now.is_before(deadline));
         if self.children_deadline.take_if(|deadline| is_past_max_hold || !now.is_before(*deadline)).is_some()
@@ -173,7 +173,7 @@ impl LeaderRun {
             self.work.mark_children_stopped(if is_past_max_hold {
                 "hold_at_most"
             } else {
-                leftovers::CHILDREN_TIMEOUT_REASON
+                CHILDREN_TIMEOUT_REASON
             });
             self.tighten_kill_deadline(KillDeadline::after(now, self.plan.task.stop_grace));
         }
@@ -255,7 +255,7 @@ impl LeaderRun {
     fn stop_at_max_hold(&mut self, now: Moment) {
         if self.kill_deadline.is_none() {
             tracing::warn!(target: LOG_TARGET, election = %self.link.name(), term = self.lease.term,
-                hold_at_most_ms = self.plan.hold_at_most.map(whole_ms),
+                hold_at_most_ms = self.plan.rules.hold_at_most.map(whole_ms),
                 "stopping the command: it has run for as long as --hold-at-most allows");
             self.work.is_past_max_hold = true;
             self.link.report(Report::Work(self.lease.term, WorkState::Failed));

@@ -73,12 +73,47 @@ impl Acquire {
     }
 }
 
+/// The kind of run: when the command starts, how long it keeps the lease, and what follows its end.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a decision of its own")]
+pub struct RunRules {
+    /// How long to wait to be elected, in each campaign.
+    pub acquire: Acquire,
+    /// What happens after the command has ended by itself.
+    pub on_exit: OnExit,
+    /// What happens after leadership was lost.
+    pub on_lost: OnLost,
+    /// Whether the command is meant to end by itself, and is not started again then.
+    pub runs_once: bool,
+    /// Whether the command runs once, and only if this candidate is elected in time.
+    pub is_single_attempt: bool,
+    /// Whether a failure of the work makes `exec` exit, whatever `on_exit` says.
+    pub exits_on_failure: bool,
+    /// How long to keep the lease at least, from the start of the command, even if the command ends sooner.
+    pub hold_at_least: Duration,
+    /// Whether `hold_at_least` also applies to a command that has failed.
+    pub holds_after_failure: bool,
+    /// How long the command may run for one term.
+    pub hold_at_most: Option<Duration>,
+    /// How long the processes that the command leaves behind may run, if it has exited with 0.
+    pub children_timeout_after_success: Duration,
+    /// How long the processes that the command leaves behind may run, if it has failed.
+    pub children_timeout_after_failure: Duration,
+}
+
+impl RunRules {
+    /// How long leftover processes, such as the `gzip` of `tee >(gzip >file)`, may run under the lease after the
+    /// command has exited with `code`.
+    pub(super) fn children_timeout(&self, code: u8) -> Duration {
+        if code == 0 { self.children_timeout_after_success } else { self.children_timeout_after_failure }
+    }
+}
+
 /// Changes to a command's environment. A value of `None` removes the variable.
 pub type Environment = Vec<(String, Option<OsString>)>;
 
 /// The command, and how to run it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent options")]
 pub struct CommandPlan {
     /// The command line, with its stop signal and timeouts.
     pub task: CommandSpec,
@@ -87,16 +122,10 @@ pub struct CommandPlan {
     pub is_stop_signal_given: bool,
     /// Variables to set or remove in the command's environment, in addition to the election and the term.
     pub environment: Environment,
-    /// What happens after the command has ended by itself.
-    pub on_exit: OnExit,
-    /// Whether a failure of the work makes `exec` exit, whatever `on_exit` says.
-    pub exits_on_failure: bool,
+    /// The kind of run.
+    pub rules: RunRules,
     /// The delay before the first campaign, if the work of earlier `exec` processes has failed repeatedly.
     pub first_pause: Duration,
-    /// What happens after leadership was lost.
-    pub on_lost: OnLost,
-    /// How long to wait to be elected, in each campaign.
-    pub acquire: Acquire,
     /// The promote and demote hooks. If they are set, the command runs on every candidate, and is promoted on
     /// the leader.
     pub roles: Option<RoleHooks>,
@@ -106,14 +135,6 @@ pub struct CommandPlan {
     pub is_process_one: bool,
     /// What happens if the work has not stopped in time.
     pub watchdog: Watchdog,
-    /// How long to keep the lease at least, from the start of the command, even if the command ends sooner.
-    pub hold_at_least: Duration,
-    /// Whether `hold_at_least` also applies to a command that has failed.
-    pub holds_after_failure: bool,
-    /// How long the command may run for one term.
-    pub hold_at_most: Option<Duration>,
-    /// How long the processes that the command leaves behind may run; `None` selects the default.
-    pub children_timeout: Option<Duration>,
     /// The health check from the `--health-*` flags, if any.
     pub health: Option<HealthCheck>,
     /// The Kubernetes-style probes and hooks of the command.
@@ -152,24 +173,6 @@ impl CommandPlan {
         let demotion = self.roles.is_some().then_some(Report::Preparing(true));
         let pause = (!pause.is_zero()).then_some(Report::HandOver { pause, has_failed: true, backoffs });
         demotion.into_iter().chain(pause)
-    }
-
-    /// How long leftover processes may run after the command has exited with `code`.
-    #[must_use]
-    pub fn leftovers_timeout(&self, code: u8) -> Duration {
-        super::leftovers::timeout(self, code)
-    }
-
-    /// Whether the command is meant to end by itself, and is not started again then.
-    #[must_use]
-    pub fn runs_once(&self) -> bool {
-        matches!(self.on_exit, OnExit::Exit | OnExit::Hold) && self.roles.is_none()
-    }
-
-    /// Whether the command runs once, and only if this candidate is elected in time.
-    #[must_use]
-    pub fn is_single_attempt(&self) -> bool {
-        self.acquire != Acquire::Forever && self.on_exit == OnExit::Exit
     }
 }
 

@@ -72,7 +72,7 @@ impl SupervisionPolicy {
     ) -> Self {
         Self {
             backoffs: plan.backoffs,
-            min_hold: plan.hold_at_least,
+            min_hold: plan.rules.hold_at_least,
             backoff_until: Moment::default(),
             outcome: None,
             outcome_sender: Some(outcome_sender),
@@ -93,7 +93,7 @@ impl SupervisionPolicy {
 
     /// Shortens the default `--hold-at-least` of a job that has waited long for its first start.
     pub(super) fn shorten_min_hold(&mut self, waited: Duration) {
-        self.min_hold = self.plan.acquire.min_hold_after_wait(waited, self.min_hold);
+        self.min_hold = self.plan.rules.acquire.min_hold_after_wait(waited, self.min_hold);
     }
 
     /// Returns the outcome if this exit of the command also ends `exec`, and `None` if the candidate
@@ -109,8 +109,8 @@ impl SupervisionPolicy {
         // If the end of the leadership has stopped leftover processes, `exec` exits as if the command itself
         // had been stopped.
         let ends_exec = |reason| match reason {
-            EndReason::Resigned => plan.on_lost == OnLost::ExitJob && !self.shutdown.is_cancelled(),
-            _ => plan.on_lost != OnLost::Restandby,
+            EndReason::Resigned => plan.rules.on_lost == OnLost::ExitJob && !self.shutdown.is_cancelled(),
+            _ => plan.rules.on_lost != OnLost::Restandby,
         };
         if command_exit.children_stop_reason.is_some_and(ends_exec) {
             return Some(ExecOutcome::Lost);
@@ -119,7 +119,7 @@ impl SupervisionPolicy {
         let command_outcome = Some(ExecOutcome::Command(command_exit.ended));
         let Some(reason) = command_exit.reason else {
             // A signal that asked the command to stop is meant for this process, too.
-            return if command_exit.was_signalled || plan.on_exit == OnExit::Exit {
+            return if command_exit.was_signalled || plan.rules.on_exit == OnExit::Exit {
                 command_outcome
             } else {
                 None
@@ -127,8 +127,8 @@ impl SupervisionPolicy {
         };
 
         let is_lost = reason != EndReason::Resigned;
-        let is_fatal =
-            plan.on_lost != OnLost::Restandby || plan.watchdog == Watchdog::Exit && command_exit.was_killed;
+        let is_fatal = plan.rules.on_lost != OnLost::Restandby
+            || plan.watchdog == Watchdog::Exit && command_exit.was_killed;
         if is_lost && is_fatal {
             Some(ExecOutcome::Lost)
         } else if self.shutdown.is_cancelled() && (!is_lost || plan.roles.is_some()) {
@@ -136,7 +136,7 @@ impl SupervisionPolicy {
             // every candidate.
             command_outcome
         } else {
-            (plan.on_lost == OnLost::ExitJob).then_some(ExecOutcome::Lost)
+            (plan.rules.on_lost == OnLost::ExitJob).then_some(ExecOutcome::Lost)
         }
     }
 
@@ -220,11 +220,11 @@ impl SupervisionPolicy {
         let has_left_daemon = work.were_children_stopped && work.children_stop_reason.is_none();
         // A job that has finished but left a daemon behind keeps its exit code, or it would be retried.
         let finished_job =
-            if has_left_daemon && plan.on_exit == OnExit::Exit { work.exit_status } else { None };
+            if has_left_daemon && plan.rules.on_exit == OnExit::Exit { work.exit_status } else { None };
         let exits_early = if finished_job.is_some() {
             // A job's `exec` exits once `--hold-at-least` is over. Keeping the lease for the unkillable
             // daemon would block all later runs, on every host.
-            (plan.is_single_attempt() || plan.is_process_one)
+            (plan.rules.is_single_attempt || plan.is_process_one)
                 && !now.is_before(work.started_at.plus(self.min_hold))
         } else {
             // Exit early only as PID 1, because only then is the exit of `exec` certain to kill the work.

@@ -11,13 +11,15 @@ use tokio::sync::oneshot;
 
 use super::CommandPlan;
 use super::kill_deadline::KillDeadline;
-use super::leftovers::CHILDREN_TIMEOUT_REASON;
 use super::signal_permissions::SignalPermissionMonitor;
 use super::stop_order::{StopSignalSequencer, UNLIMITED_DEPTH};
 use crate::gate::CLOSE_GRACE_PERIOD;
 use crate::gate::children::Child;
 use crate::gate::signal_forwarding::may_stop_command;
 use crate::processes::{self, ProcessExit, SignalOutcome};
+
+/// The reason that is logged when leftover processes are stopped after their timeout.
+pub(super) const CHILDREN_TIMEOUT_REASON: &str = "children_timeout";
 
 /// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
 const LOG_TARGET: &str = "quorate_supervisor::gate::runner::work";
@@ -188,7 +190,7 @@ impl ProcessTree {
         } else if self.was_kill_delivered() {
             Some(CutOff::Killed)
         } else {
-            (self.is_past_max_hold || plan.runs_once()).then_some(CutOff::Stopped)
+            (self.is_past_max_hold || plan.rules.runs_once).then_some(CutOff::Stopped)
         }
     }
 

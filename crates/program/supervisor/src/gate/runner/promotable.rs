@@ -377,7 +377,7 @@ impl PromotableProcess {
         tracing::info!(election = %self.link.name(), term = promoted_term.lease.term, "command demoted");
         self.link.report(Report::Work(promoted_term.lease.term, WorkState::Stopped));
         if promoted_term.reason().is_some_and(|reason| reason != EndReason::Resigned)
-            && self.plan.on_lost == OnLost::Exit
+            && self.plan.rules.on_lost == OnLost::Exit
         {
             policy.exit_with(ExecOutcome::Lost);
         }

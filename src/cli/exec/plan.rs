@@ -1,0 +1,248 @@
+//! Decides what kind of run an `exec` is. [`decide`] is pure, and `decisions.txt` tabulates its results.
+//!
+//! There is no single test for "a job", because services use `--on-exit exit` too, so that a supervisor restarts
+//! them. Each decision therefore rests on the property that it needs:
+//!
+//! | property | meaning |
+//! |---|---|
+//! | [`CommandKind`] | whether the configuration may be that of another process; known before the line is parsed |
+//! | `gives_up` | the wait to be elected has a limit: `--acquire-timeout` or `--once` |
+//! | `runs_once` | the command is not started again after it has ended by itself |
+//! | `is_single_attempt` | `exec` gives up, and exits with its command |
+//! | `--once` | cron or a Kubernetes Job starts the command, and retries it or mails its output |
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use quorate_agent::exec::{CrashReleaseObstacle, Elections, ExecPlan, PortRules, StartLog, Work};
+use quorate_agent::{Exit, OnPortInUse};
+use quorate_config::{Config, Readiness, once};
+use quorate_proto::LeasePolicy;
+use quorate_steering::churn::revision_in_pod_name;
+use quorate_steering::{InCluster, Revision, TrialTimeout, WorkPolicy};
+use quorate_supervisor::gate::health::HealthCheck;
+use quorate_supervisor::gate::runner::{Acquire, OnExit, OnLost, RunRules};
+use quorate_supervisor::isolation::PidNamespace;
+
+use super::{
+    CommandKind, CrashRelease, ExecArguments, Namespace, OnExitFlag, OnFailureFlag, OnLostFlag, conflicts,
+};
+
+/// How long the leftover processes of a job may run: half the shortest period of cron, so that a job which
+/// always leaves a daemon behind does not miss its next run.
+const JOB_CHILDREN_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long the leftover processes of a service may run: enough to drain a pipe, without delaying the next
+/// leader for long.
+const SERVICE_CHILDREN_TIMEOUT: Duration = Duration::from_secs(1);
+/// Added to the default trial timeout, because work without a startup probe also needs time to start.
+const TRIAL_TIMEOUT_MARGIN: Duration = Duration::from_mins(2);
+
+/// Makes the plan, or returns the message for options that conflict.
+pub(super) fn decide(
+    options: &ExecArguments,
+    kind: CommandKind,
+    config: &Config,
+    is_process_one: bool,
+) -> Result<ExecPlan, &'static str> {
+    let elections = match options.limit {
+        _ if config.election_set.is_some() => Elections::Set,
+        1 => Elections::One,
+        limit => Elections::Slots(limit),
+    };
+    let work = work(options);
+    let rules = run_rules(options, &work, elections, is_process_one);
+    conflicts::check(options, &rules, config)?;
+
+    let is_service = kind == CommandKind::Service;
+    let is_set = elections == Elections::Set;
+    let exits = rules.on_exit == OnExit::Exit;
+    // With a set of elections or `--promote`, and without `--stop-signal`, the image's stop signal reaches
+    // the command only by forwarding. So it is caught as a request to shut down only if there is a pre-stop
+    // hook.
+    let sends_stop_signal = work.stop_signal.is_some() || !is_set && work.roles.is_none();
+    let is_in_pod = options.state_dir.is_some();
+    // The flag comes last, because it may name a version that stays the same in a rollout.
+    let pod_revision = || revision_in_pod_name(&config.pod.as_ref()?.name).or_else(|| revision(options));
+
+    Ok(ExecPlan {
+        lease_policy: if gives_up(options) { LeasePolicy::Lock } else { LeasePolicy::Election },
+        work_policy: work_policy(options, &work, &rules, elections, config),
+        workload: options.rollout.workload.clone(),
+        revision: config.revision.clone().or_else(pod_revision),
+        termination_log: options.rollout.termination_log.clone(),
+        // A job succeeds only if its command does. A service succeeds if it was asked to stop.
+        exit_on_shutdown: if exits && !is_set { Exit::NotElected } else { Exit::Success },
+        conflict_exit_code: options.conflict_exit_code.or(options.once.then_some(0)),
+        // No crash backoff with `--once`, because a Kubernetes Job limits and delays its own retries.
+        crash_count_dir: options.state_dir.clone().filter(|_| rules.exits_on_failure && !options.once),
+        release_after_crash: release_after_crash(options, &work, &rules, elections, config),
+        catches_image_stop_signals: is_in_pod && sends_stop_signal || work.lifecycle.pre_stop.is_some(),
+        port: PortRules {
+            // Nobody probes the port of a job, and cron would mail a warning after each run.
+            on_port_in_use: if is_service {
+                OnPortInUse::UseFreePortAndWarn
+            } else {
+                OnPortInUse::UseFreePort
+            },
+            may_inherit_port: kind == CommandKind::Job && !options.sets_key("http.listen"),
+            may_inherit_status_file: !options.sets_key("statusFile"),
+        },
+        log: StartLog {
+            // Cron would mail a warning after each healthy run.
+            logs_risks_as_info: options.once,
+            logs_ignored_variables: !is_service,
+            logs_crash_release_obstacle: config.pod.is_some() || is_in_pod,
+            // A cron job needs to see the host's processes.
+            warns_of_no_namespace: is_service && work.pid_namespace == PidNamespace::Never,
+            warns_of_second_start: rules.is_single_attempt && rules.on_lost == OnLost::Restandby,
+            // A line with `--on-exit exit` that is typed at a terminal is a lock, whatever its environment.
+            warns_of_prompts: !is_service || exits,
+        },
+        work,
+        rules,
+        elections,
+    })
+}
+
+fn gives_up(options: &ExecArguments) -> bool {
+    options.once || options.acquire_timeout.is_some()
+}
+
+fn revision(options: &ExecArguments) -> Option<String> {
+    options.rollout.revision.clone().filter(|name| !name.is_empty())
+}
+
+fn work(options: &ExecArguments) -> Work {
+    Work {
+        command: options.command.clone(),
+        stop_signal: options.stop_signal,
+        pid_namespace: match options.pid_namespace {
+            None if options.once => PidNamespace::Never,
+            None | Some(Namespace::Auto) => PidNamespace::Auto,
+            Some(Namespace::Always) => PidNamespace::Always,
+            Some(Namespace::Never) => PidNamespace::Never,
+        },
+        roles: options.roles.roles(),
+        health: options.health.check(),
+        health_backoff: options.health.backoff,
+        lifecycle: options.lifecycle.lifecycle(),
+    }
+}
+
+fn run_rules(options: &ExecArguments, work: &Work, elections: Elections, is_process_one: bool) -> RunRules {
+    let on_exit = match options.on_exit {
+        None if gives_up(options) => OnExit::Exit,
+        None | Some(OnExitFlag::Release) => OnExit::Release,
+        Some(OnExitFlag::Restart) => OnExit::Restart,
+        Some(OnExitFlag::Exit) => OnExit::Exit,
+        Some(OnExitFlag::Hold) => OnExit::Hold,
+    };
+    let runs_once = matches!(on_exit, OnExit::Exit | OnExit::Hold) && work.roles.is_none();
+    let is_single_attempt = gives_up(options) && on_exit == OnExit::Exit;
+    // The failure of one command of a set does not end the others.
+    let exits_on_failure = options.on_failure == OnFailureFlag::Exit && elections != Elections::Set;
+    let default_hold = if options.once { once::default_hold(options.hold_at_most) } else { Duration::ZERO };
+    let children_timeout = |is_job: bool| match options.children_timeout {
+        Some(timeout) => timeout,
+        // As PID 1, `exec` uses the short timeout: jobs in containers rely on their own exit to stop a proxy
+        // that they have started.
+        None if is_job && !is_process_one => JOB_CHILDREN_TIMEOUT,
+        None => SERVICE_CHILDREN_TIMEOUT,
+    };
+
+    RunRules {
+        acquire: match options.acquire_timeout {
+            Some(timeout) => Acquire::Within(timeout),
+            None if !options.once => Acquire::Forever,
+            None if elections == Elections::One => Acquire::Once {
+                retries_failures: exits_on_failure,
+                has_default_hold: options.hold_at_least.is_none(),
+            },
+            // With `--limit`, try once without the history check: the history does not show whether a slot
+            // was left for this host.
+            None => Acquire::Within(Duration::ZERO),
+        },
+        on_exit,
+        on_lost: match options.on_lost {
+            None | Some(OnLostFlag::Exit) if is_single_attempt => OnLost::ExitJob,
+            None | Some(OnLostFlag::Restandby) => OnLost::Restandby,
+            Some(OnLostFlag::Exit) => OnLost::Exit,
+        },
+        runs_once,
+        is_single_attempt,
+        exits_on_failure,
+        hold_at_least: options.hold_at_least.unwrap_or(default_hold),
+        // Holding the lease after a failure would use up the time that a Job has for its retries.
+        holds_after_failure: !(options.once && exits_on_failure),
+        hold_at_most: options.hold_at_most,
+        children_timeout_after_success: children_timeout(runs_once),
+        // A command that has failed under `--on-exit exit` alone may be a service that has crashed.
+        children_timeout_after_failure: children_timeout(is_single_attempt),
+    }
+}
+
+/// The state directory, unless something of a leadership would outlast the container (ADR 0021).
+fn release_after_crash(
+    options: &ExecArguments,
+    work: &Work,
+    rules: &RunRules,
+    elections: Elections,
+    config: &Config,
+) -> Result<PathBuf, CrashReleaseObstacle> {
+    if options.crash_release == CrashRelease::Never {
+        Err(CrashReleaseObstacle::TurnedOff)
+    } else if gives_up(options) || rules.on_exit == OnExit::Exit || !rules.hold_at_least.is_zero() {
+        Err(CrashReleaseObstacle::Job)
+    } else if elections != Elections::One {
+        Err(CrashReleaseObstacle::SeveralElections)
+    } else if work.roles.is_some() {
+        Err(CrashReleaseObstacle::Roles)
+    } else if config.status_file.is_some() {
+        Err(CrashReleaseObstacle::StatusFile)
+    } else {
+        options.state_dir.clone().ok_or(CrashReleaseObstacle::NoDirectory)
+    }
+}
+
+/// The rules for readiness and revision trials that `quorate_steering` applies.
+fn work_policy(
+    options: &ExecArguments,
+    work: &Work,
+    rules: &RunRules,
+    elections: Elections,
+    config: &Config,
+) -> WorkPolicy {
+    let rollout = &options.rollout;
+    // No revision trials with `--promote`, where the command runs in every pod, nor for a job, which has no
+    // rollout.
+    let name = revision(options).filter(|_| work.roles.is_none() && !gives_up(options));
+    let revision = name.zip(rollout.workload.clone()).map(|(name, workload)| Revision {
+        workload,
+        name,
+        min_ready: rollout.min_ready,
+        trials: rollout.trials,
+        has_set: elections == Elections::Set,
+        needs_trial: config.readiness == Some(Readiness::Leader),
+        state_dir: options.state_dir.clone(),
+        in_cluster: config.pod.as_ref().map(|pod| InCluster { api_address: pod.api_address }),
+    });
+
+    // With `--promote` the health check runs on standbys, too, so it does not time the start of a term's work.
+    let health = work.health.as_ref().filter(|_| work.roles.is_none());
+    // No timeout cuts short a start that the health check allows.
+    let min_timeout = health.map_or(Duration::ZERO, HealthCheck::start_allowance);
+    let allowance = (work.lifecycle.start_allowance() + TRIAL_TIMEOUT_MARGIN).max(min_timeout);
+
+    WorkPolicy {
+        revision,
+        has_readiness: work.lifecycle.has_readiness(),
+        has_health_check: health.is_some(),
+        trial_timeout: match rollout.trial_timeout {
+            Some(time) => TrialTimeout::Explicit(time.max(min_timeout)),
+            None if work.lifecycle.startup.is_some() => TrialTimeout::Probed(allowance),
+            None => TrialTimeout::Guessed(allowance),
+        },
+        unready_timeout: (rules.on_exit != OnExit::Exit).then_some(rollout.unready_timeout),
+        has_slots: matches!(elections, Elections::Slots(_)),
+    }
+}
