@@ -85,8 +85,10 @@ impl CertificateManager {
         }
     }
 
-    pub(crate) fn server_config(&self) -> ServerConfig {
-        ServerConfig::builder().with_no_client_auth().with_cert_resolver(self.served_certificate.clone())
+    pub(crate) fn server_config(&self) -> Result<ServerConfig, rustls::Error> {
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
+        Ok(builder.with_no_client_auth().with_cert_resolver(self.served_certificate.clone()))
     }
 
     /// Refreshes the certificate periodically, and never returns. After a failure the previous certificate

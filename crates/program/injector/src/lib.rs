@@ -76,7 +76,7 @@ impl Injector {
     pub async fn serve(self, listener: TcpListener, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
         let api = ApiServer::connect().await?;
         let certificates = CertificateManager::new(api.clone(), self.certificate);
-        let tls = TlsAcceptor::from(Arc::new(certificates.server_config()));
+        let tls = TlsAcceptor::from(Arc::new(certificates.server_config()?));
 
         let metrics = Metrics::new()?;
         let namespaces: Arc<[Namespace]> =
