@@ -75,11 +75,15 @@ fn inject(fault: Fault, fixture: &ExecFixture, pod: &Pod<'_>, leader: Agent, rng
             return restart(leader);
         }
         Fault::KillAfterPromise => {
-            let term = leader.term().unwrap_or_default();
-            let asked = boot_time();
-            let (_, response) = leader.send_request(&format!("/verify?term={term}&forMs=3000"));
-            let validity = response.lines().find_map(|line| line.strip_prefix("quorate-validity-ms: "));
-            let promised = Duration::from_millis(validity.map_or(0, |ms| ms.parse().unwrap()));
+            let (mut term, mut asked, mut promised) = (0, boot_time(), Duration::ZERO);
+            eventually("the leader promises time", || {
+                term = leader.term().unwrap_or_default();
+                asked = boot_time();
+                let (_, response) = leader.send_request(&format!("/verify?term={term}&forMs=3000"));
+                let validity = response.lines().find_map(|line| line.strip_prefix("quorate-validity-ms: "));
+                promised = Duration::from_millis(validity.map_or(0, |ms| ms.parse().unwrap()));
+                promised > FAULT_TIME
+            });
             let restarted = restart(leader);
             sleep(FAULT_TIME);
             let is_over = acts(fixture).last() > Some(&term);
@@ -117,11 +121,15 @@ fn random_faults_cause_no_overlap() {
                 leading = containers.iter().flatten().position(|one| one.leads() && one.holds(3));
                 leading.is_some()
             });
+            let index = leading.unwrap();
+            let leader = containers[index].take().unwrap();
+            // Without acts of each term, their order would prove nothing.
+            eventually("the leader's work acts", || {
+                leader.term().is_some_and(|term| acts(&fixture).contains(&term))
+            });
             sleep(Duration::from_millis(rng.u64(..500)));
 
             println!("seed {seed}: {fault:?}");
-            let index = leading.unwrap();
-            let leader = containers[index].take().unwrap();
             let container = inject(fault, &fixture, &pods[index], leader, &mut rng);
             if matches!(fault, Fault::Kill) {
                 container.wait_for_log(RELEASING);
