@@ -48,13 +48,13 @@ tests:
         eval_time: 6m
         exp_samples: [{labels: '{alertname="QuorateSplitBrain"}', value: 1}]
 
-  - name: two jobs scrape one leader, and only one of them repeats the pod's name
+  - name: one leader is scraped twice, and only one scrape repeats the pod's name
     interval: 15s
     input_series:
-      - {series: 'quorate_is_leader{job="1",namespace="n",election="l",pod="a"}', values: 1x40}
-      - {series: 'quorate_leader_tenure_seconds{job="1",namespace="n",election="l",pod="a"}', values: 60+15x40}
-      - {series: 'quorate_is_leader{job="2",namespace="n",election="l",pod="a",kubernetes_pod_name="a"}', values: 1x40}
-      - {series: 'quorate_leader_tenure_seconds{job="2",namespace="n",election="l",pod="a",kubernetes_pod_name="a"}', values: 60+15x40}
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="a"}', values: 1x40}
+      - {series: 'quorate_leader_tenure_seconds{namespace="n",election="l",pod="a"}', values: 60+15x40}
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="a",kubernetes_pod_name="a"}', values: 1x40}
+      - {series: 'quorate_leader_tenure_seconds{namespace="n",election="l",pod="a",kubernetes_pod_name="a"}', values: 60+15x40}
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS{alertstate="firing"}[10m])', eval_time: 10m, exp_samples: []}
 

@@ -128,16 +128,17 @@
 {{/* The number of leaders for each value of the labels `by`, if there are too many. The optional `filter` narrows the candidates. */}}
 {{- define "quorate.excessLeaders" -}}
 {{- $filter := default "" .filter -}}
-{{- /* A job that repeats `pod` under another label would count a leader twice. */ -}}
-{{- $open := "" }}{{ $close := "" -}}
+{{- /* A job that repeats `pod` under another label would count a leader twice. Removing that label could make two series equal,
+which fails the rule. */ -}}
+{{- $open := print .perCandidate " (" }}{{ $close := ")" -}}
 {{- if not (or .isPlain .isInjected) -}}
-  {{- $open = "label_replace(label_replace(" -}}
-  {{- $close = `, "pod_name", "", "pod", ".+"), "kubernetes_pod_name", "", "pod", ".+")` -}}
+  {{- $open = print ($open | replace "pod_name, kubernetes_pod_name" "alias") "label_replace(label_join(" -}}
+  {{- $close = `, "alias", "", "pod_name", "kubernetes_pod_name"), "alias", "", "pod", ".+"))` -}}
 {{- end -}}
 count by ({{ .by }}) (
-    max {{ .perCandidate }} ({{ $open }}
+    max {{ $open }}
       timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .namedJoined }} == 1{{ $filter }}
-    {{ $close }})
+    {{ $close }}
   > on ({{ .by }}) group_left ()
     1 + max by ({{ .by }}) (
       timestamp(quorate_leader_tenure_seconds{{ .namedJoined }}) - quorate_leader_tenure_seconds{{ .namedJoined }}
@@ -145,10 +146,10 @@ count by ({{ .by }}) (
     )
 ) > 1
 or
-sum by ({{ .by }}) (max {{ .perCandidate }} ({{ $open }}
+sum by ({{ .by }}) (max {{ $open }}
   min_over_time(quorate_set_led{{ .pods }}[3m])
     and quorate_set_led{{ .joined }} and quorate_set_led{{ .joined }} offset 3m{{ $filter }}
-{{ $close }})) > max by ({{ .by }}) (
+{{ $close }}) > max by ({{ .by }}) (
   quorate_set_size{{ .joined }} unless ignoring (election, kind) quorate_leases_held{{ $filter }}
 )
 {{- end }}
