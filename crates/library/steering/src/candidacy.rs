@@ -290,13 +290,15 @@ impl Steering {
         let has_changed = self.local.refresh(&self.entries, declines_share_of_elections, is_failing, now);
         // Readers tell a crashed leader by a newer status that claims the lease, too.
         let has_new_role = self.local.candidate.leads != led && self.has_rival();
-        self.pending_actions.must_notify_peers |= has_new_role && self.leads_after_expiry(now);
+        let has_taken_over = has_new_role && self.leads_after_expiry(now);
+        let has_stepped_down = has_new_role && led == Some(true);
+        self.pending_actions.must_notify_peers |= has_taken_over;
         if has_changed {
             let me = &self.local.candidate;
             tracing::debug!(election = %self.directory.candidate_info().election, unable = me.unable,
                 wants_back = me.wants_back, "steering: the status of this candidate has changed");
         }
-        self.refresh_work(requests, now) || has_changed || has_new_role
+        self.refresh_work(requests, now) || has_changed || has_taken_over || has_stepped_down
     }
 
     fn leads_after_expiry(&self, now: Moment) -> bool {

@@ -165,13 +165,20 @@ impl CandidateStatus {
         Note { name: self.id.clone(), text: String::new(), left: Duration::ZERO }
     }
 
-    /// The age of a status that voters keep for `left` more, if the next one is overdue. A leader that
-    /// `is_replaced` writes at once, unless it has crashed.
-    fn silence(&self, left: Duration, is_replaced: bool) -> Option<u64> {
-        let kept = Duration::from_millis(self.kept_ms?);
-        let age = kept.saturating_sub(left);
-        let next_write = if is_replaced { Duration::ZERO } else { kept / NOTE_TTL_INTERVALS };
-        (age > next_write + WRITE_GRACE).then(|| whole_ms(age))
+    /// The age of a status that voters keep for `left` more.
+    fn age(&self, left: Duration) -> Option<Duration> {
+        Some(Duration::from_millis(self.kept_ms?).saturating_sub(left))
+    }
+
+    /// Whether a status of this `age` is overdue. `latest_claim` is the age of the newest status that claims
+    /// the lease.
+    fn is_overdue(&self, age: Duration, latest_claim: Option<Duration>) -> bool {
+        // A leader that hands over says so, and one that has lost its lease writes at once, unless it has crashed.
+        let is_replaced = self.leads == Some(true)
+            && self.unable.is_none()
+            && latest_claim.is_some_and(|other| other < age);
+        let interval = Duration::from_millis(self.kept_ms.unwrap_or_default()) / NOTE_TTL_INTERVALS;
+        age > WRITE_GRACE + if is_replaced { Duration::ZERO } else { interval }
     }
 
     fn read(note: &Note) -> Option<Self> {
@@ -210,12 +217,11 @@ impl Roster {
         // status.
         known.sort_by(|(a, _), (b, _)| (&a.id, b.heartbeat).cmp(&(&b.id, a.heartbeat)));
         known.dedup_by(|(later, _), (first, _)| later.id == first.id);
-        let ends_of_leaders = known.iter().filter(|(one, _)| one.leads == Some(true)).map(|(_, ends)| *ends);
-        let newest_leader = ends_of_leaders.reduce(Moment::latest);
+        let leaders = known.iter().filter(|(one, _)| one.leads == Some(true));
+        let latest_claim = leaders.filter_map(|(one, ends)| one.age(ends.observer_elapsed(now))).min();
         for (one, ends) in &mut known {
-            let is_replaced =
-                one.leads == Some(true) && newest_leader.is_some_and(|newest| ends.is_before(newest));
-            one.silent_ms = one.silence(ends.observer_elapsed(now), is_replaced);
+            let age = one.age(ends.observer_elapsed(now));
+            one.silent_ms = age.filter(|age| one.is_overdue(*age, latest_claim)).map(whole_ms);
         }
         self.0 = known.into();
     }
@@ -314,6 +320,24 @@ mod tests {
         assert_eq!(priorities(&roster, 0), [("a".to_owned(), 2), ("b".to_owned(), 1)]);
         roster.learn(now.plus(seconds(1)), &[]);
         assert_eq!(priorities(&roster, 6), [("b".to_owned(), 1)]);
+    }
+
+    #[test]
+    fn older_claim_is_silent_unless_it_announces_a_handover() {
+        let claim = |id: &str, kept: u64, age: u64, unable: Option<&str>| {
+            let (id, unable, kept_ms) = (id.to_owned(), unable.map(str::to_owned), Some(1000 * kept));
+            let status =
+                CandidateStatus { id, unable, kept_ms, leads: Some(true), ..CandidateStatus::default() };
+            status.note(Duration::from_secs(kept - age))
+        };
+        // The successor's TTL is shorter, so its status expires first.
+        let notes = vec![
+            claim("crashed", 30, 9, None),
+            claim("draining", 30, 6, Some("it is handing over")),
+            claim("successor", 15, 3, None),
+        ];
+        let silent = candidates_by_priority(&[notes]).into_iter().filter(|one| one.silent_ms.is_some());
+        assert_eq!(Vec::from_iter(silent.map(|one| one.id)), ["crashed"]);
     }
 
     #[test]
