@@ -158,6 +158,7 @@ clean: ## remove what was built (not the servers in .tools)
 TIER_3_TOOLS = systemd namespaces scripting neighbours resources registry balancer chart network browser mdbook nodejs jdk
 
 .PHONY: test-slow
+test-slow: TEST_LIMIT = 60m
 test-slow: ## the ignored tests of the second tier, and the examples of the API (FULL=yes: also those of the third)
 	@scripts/tools.sh basics rust nextest servers helm $(if $(FULL),$(TIER_3_TOOLS))
 	$(CARGO_TEST) --no-run

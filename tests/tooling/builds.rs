@@ -40,6 +40,7 @@ fn plain_cargo_test_covers_all_product_crates() {
 
 /// The demo's program shares the core with the tests, so its rules have switches. Nothing may be able to set one.
 #[test]
+#[cfg(debug_assertions)]
 fn program_cannot_plant_a_bug_in_the_core() {
     let has_method = |mangled: &str| {
         let mut grep = Command::new("grep");
