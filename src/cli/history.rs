@@ -6,11 +6,10 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use clap::Args;
-use jiff::Timestamp;
 use quorate_admin::history::{Entry, History, entries};
 use quorate_config::{Config, LoadedConfig, duration};
-use quorate_proto::Term;
-use quorate_runtime::{JobEnd, Tenure};
+use quorate_proto::{Term, whole_ms};
+use quorate_runtime::{Ending, HistoryEntry, WallTime};
 use quorate_steering::churn::Cause;
 use quorate_steering::format_gap;
 
@@ -88,30 +87,31 @@ async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow:
     Ok(Exit::Success)
 }
 
-fn table(history: &[Tenure], leading: &[Term], colour_mode: ColourMode) -> String {
+fn table(history: &[HistoryEntry], leading: &[Term], colour_mode: ColourMode) -> String {
     colour_mode.table(HEADINGS, entries(history).iter().map(|entry| (TextStyle::None, row(entry, leading))))
 }
 
 fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 9] {
     let tenure = entry.tenure;
-    let Tenure { election, identity, term, from, to, ended_before, ended, by, nobody_led_ms, .. } = tenure;
+    let HistoryEntry { election, identity, term, from, to, ended_before, ended, by, nobody_led_ms, .. } =
+        tenure;
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let leads = || leading.contains(term).then(|| "now".to_owned());
     // A leader that started after its predecessor had stopped has not measured the gap.
-    let gap_between_rows = || format_elapsed(entry.previous_end.as_deref()?, from);
+    let gap_between_rows = || format_elapsed(entry.previous_end?, *from);
     let by = by.as_ref().map_or_else(String::new, |by| format!(" by {by}"));
     [
         election.clone(),
         term.to_string(),
         identity.clone(),
-        from.clone(),
+        from.to_string(),
         or_dash(
-            to.clone()
-                .or_else(|| ended_before.as_ref().map(|end| format!("{end} or earlier")))
+            to.map(|to| to.to_string())
+                .or_else(|| ended_before.map(|end| format!("{end} or earlier")))
                 .or_else(leads),
         ),
-        or_dash(to.as_deref().and_then(|to| format_elapsed(from, to))),
-        or_dash(ended.as_ref().map(|ended| format!("{ended}{by}{}", exit_details(tenure)))),
+        or_dash(to.and_then(|to| format_elapsed(*from, to))),
+        or_dash(ended.as_ref().map(|ended| format!("{}{by}{}", ended.word(), exit_details(tenure)))),
         or_dash(nobody_led_ms.map(format_gap).or_else(gap_between_rows)),
         describe_churn(entry),
     ]
@@ -134,11 +134,11 @@ fn describe_churn(entry: &Entry<'_>) -> String {
 
 /// The command's exit code and how it was cut off, in parentheses; empty if there is nothing to add to the
 /// reason.
-fn exit_details(tenure: &Tenure) -> String {
+fn exit_details(tenure: &HistoryEntry) -> String {
     if tenure.was_container_killed() {
         return " (container killed)".to_owned();
     }
-    let is_completed = tenure.ended.as_deref() == Some(JobEnd::Completed.word());
+    let is_completed = tenure.ended == Some(Ending::Completed);
     let code = if is_completed { None } else { tenure.exit_code.map(|code| format!("exit code {code}")) };
     let cut_off = tenure.cut_off.as_ref().map(|how| format!("cut off: {how}"));
     let parts: Vec<_> = code.into_iter().chain(cut_off).collect();
@@ -147,10 +147,8 @@ fn exit_details(tenure: &Tenure) -> String {
 
 /// Formats the time between two timestamps, rounded to seconds, or in milliseconds below one second; `None`
 /// if the end is before the beginning.
-fn format_elapsed(from: &str, to: &str) -> Option<String> {
-    let from: Timestamp = from.parse().ok()?;
-    let to: Timestamp = to.parse().ok()?;
-    let ms = u64::try_from(to.as_millisecond() - from.as_millisecond()).ok()?;
+fn format_elapsed(from: WallTime, to: WallTime) -> Option<String> {
+    let ms = whole_ms(to.since(from)?);
     Some(duration::format(if ms < 1000 {
         Duration::from_millis(ms)
     } else {
@@ -165,7 +163,7 @@ mod tests {
 
     #[test]
     fn history_row_shows_duration_and_end_reason() {
-        let tenure: Tenure = serde_json::from_str(
+        let tenure: HistoryEntry = serde_json::from_str(
             r#"{"election":"orders","identity":"a","term":7,"from":"2026-01-02T03:04:05.000Z",
                 "to":"2026-01-02T04:04:06.500Z","ended":"pause","by":"ann@ops","nobodyLedMs":3.1}"#,
         )
@@ -176,21 +174,23 @@ mod tests {
             "{text}"
         );
         assert_eq!(
-            format_elapsed("2026-01-02T03:04:05.900Z", "2026-01-02T03:04:06.100Z").as_deref(),
+            format_elapsed(WallTime::from_micros(900_000), WallTime::from_micros(1_100_000)).as_deref(),
             Some("200ms")
         );
-        let row = |tenure: &Tenure, leading: &[Term]| row(&entries(std::slice::from_ref(tenure))[0], leading);
+        let row =
+            |tenure: &HistoryEntry, leading: &[Term]| row(&entries(std::slice::from_ref(tenure))[0], leading);
         let mut open = tenure;
-        (open.to, open.ended) = (None, None);
+        let end = open.to.take();
+        open.ended = None;
         assert_eq!(row(&open, &[])[4..7], ["-", "-", "-"]);
         assert_eq!(row(&open, &[6, 7])[4..7], ["now", "-", "-"]);
-        open.ended_before = Some("2026-01-02T04:04:06.500Z".to_owned());
+        open.ended_before = end;
         assert_eq!(row(&open, &[])[4..6], ["2026-01-02T04:04:06.500Z or earlier", "-"]);
     }
 
     #[test]
     fn unmeasured_gap_comes_from_previous_row_of_same_election() {
-        let history: Vec<Tenure> = serde_json::from_str(
+        let history: Vec<HistoryEntry> = serde_json::from_str(
             r#"[
             {"election":"a","identity":"x","term":1,"from":"2026-01-02T03:00:00Z","to":"2026-01-02T03:00:10Z"},
             {"election":"b","identity":"x","term":2,"from":"2026-01-02T03:00:11Z","to":"2026-01-02T03:00:15Z"},

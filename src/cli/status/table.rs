@@ -30,7 +30,7 @@ pub(super) fn table(report: &Report, wall_us: u64, colour_mode: ColourMode) -> S
     }
     if let Some(failure) = &report.last_failure {
         let code = failure.exit_code.map_or_else(String::new, |code| format!(" with exit code {code}"));
-        let at = time_and_age(failure.to.as_deref(), wall_us);
+        let at = time_and_age(failure.to.map(|to| to.to_string()).as_deref(), wall_us);
         write_field("failed", &format!("on {}{code}, at {at}", failure.identity), TextStyle::Warn);
     }
     if let Some(pause) = &report.pause {

@@ -15,6 +15,7 @@ mod events;
 mod gate_metrics;
 mod handle;
 mod held_names;
+mod history;
 mod idle_polls;
 mod in_flight;
 mod inbox;
@@ -58,6 +59,7 @@ pub use handle::{
     CountedChange, DriverHandle, ElectionHandle, EndedTerm, EventSink, LeaderChange, OtherClusterCandidates,
     SteeringHandle, WorkHandle,
 };
+pub use history::{Ending, EndingKind, HistoryEntry, WallTime};
 pub use idle_polls::poll_voters;
 pub use interfaces::{BoxFuture, NoWork, ScopedVoter, Work};
 pub use metrics_sink::{

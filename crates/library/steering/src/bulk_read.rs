@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_host::clock;
 use quorate_proto::VoterSet;
 use quorate_redis::{NotesKey, Scope, Selection, VoterError};
-use quorate_runtime::{Leader, Tenure};
+use quorate_runtime::{HistoryEntry, Leader};
 
 use crate::history::bucket::Bucket;
 use crate::history::query::read_all;
@@ -62,7 +62,7 @@ impl<'a> BulkReader<'a> {
     }
 
     /// The latest leadership of each election that the history still has.
-    pub async fn last_tenures(&mut self) -> BTreeMap<String, Tenure> {
+    pub async fn last_tenures(&mut self) -> BTreeMap<String, HistoryEntry> {
         let mut tenures = read_all(self.store, &mut self.voters).await;
         tenures.sort_by_key(|tenure| tenure.term);
         tenures.into_iter().map(|tenure| (tenure.election.clone(), tenure)).collect()

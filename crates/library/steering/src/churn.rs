@@ -10,12 +10,10 @@ pub(crate) mod tracker;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use jiff::Timestamp;
 use quorate_proto::Term;
-use quorate_runtime::Tenure;
+use quorate_runtime::{Ending, EndingKind, HistoryEntry, WallTime};
 
 pub use self::pods::revision_in_pod_name;
-use crate::history::StoredTenure;
 
 /// How often one identity on a host may stop cleanly within [`RESTART_WINDOW`]: a deployment, a rollback and
 /// a fix.
@@ -28,9 +26,6 @@ const LOOP_STOPS: usize = 9;
 /// leaders.
 const USUAL_HOSTS: usize = 3;
 const RESTART_WINDOW: Duration = Duration::from_mins(15);
-/// A shorter time without a leader implies a release. Entries that Quorate 0.4.0 and earlier stored do not say
-/// so themselves.
-const MIN_EXPIRY_MS: f64 = 1000.0;
 
 /// The end of one leadership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,13 +69,13 @@ impl Cause {
 
 /// The changes of leader in the `history` of one election. The history and the result are sorted by term.
 #[must_use]
-pub fn classify(history: &[Tenure]) -> Vec<Change> {
+pub fn classify(history: &[HistoryEntry]) -> Vec<Change> {
     let mut changes = Vec::new();
     for (index, tenure) in history.iter().enumerate() {
         let previous = history[..index].last().map(|previous| previous.term);
         let unrecorded = tenure.expired_term.filter(|&term| previous < Some(term) && term < tenure.term);
-        if let Some((term, at)) = unrecorded.zip(unix_time(&tenure.from)) {
-            changes.push((tenure, Change { term, at, cause: Cause::Fault }));
+        if let Some(term) = unrecorded {
+            changes.push((tenure, Change { term, at: tenure.from.since_1970(), cause: Cause::Fault }));
         }
         if let Some(at) = end_time(tenure) {
             let cause = cause(tenure, history.get(index + 1));
@@ -92,14 +87,14 @@ pub fn classify(history: &[Tenure]) -> Vec<Change> {
 }
 
 /// Marks the clean stops on hosts that are too frequent for one identity, or for the election.
-fn mark_restart_loops(changes: &mut [(&Tenure, Change)]) {
+fn mark_restart_loops(changes: &mut [(&HistoryEntry, Change)]) {
     let mut stops: Vec<_> =
         changes.iter().copied().filter(|(_, change)| change.cause == Cause::Restart).collect();
-    let identities = |run: &[(&Tenure, Change)]| {
+    let identities = |run: &[(&HistoryEntry, Change)]| {
         run.iter().map(|(tenure, _)| &tenure.identity).collect::<BTreeSet<_>>().len()
     };
     let mut looping_terms = BTreeSet::new();
-    let mut add_if_within_window = |run: &[(&Tenure, Change)]| {
+    let mut add_if_within_window = |run: &[(&HistoryEntry, Change)]| {
         if matches!(run, [(_, first), .., (_, last)] if last.at <= first.at + RESTART_WINDOW) {
             looping_terms.extend(run.iter().map(|(_, change)| change.term));
         }
@@ -119,37 +114,24 @@ fn mark_restart_loops(changes: &mut [(&Tenure, Change)]) {
     }
 }
 
-fn cause(tenure: &Tenure, next: Option<&Tenure>) -> Cause {
+fn cause(tenure: &HistoryEntry, next: Option<&HistoryEntry>) -> Cause {
     let clean_stop = match (&tenure.revision, tenure.rollout) {
         (_, Some(true)) => Cause::Rollout,
         (_, Some(false)) => Cause::Disruption,
         (Some(_), None) => Cause::Undecided,
         (None, None) => Cause::Restart,
     };
-    match tenure.ended.as_deref().unwrap_or_default() {
-        "shutdown" | "resigned" | "interrupted" => clean_stop,
-        // The history also says `expired` of a leader that released its lease, but could not record why.
-        "expired" if next.is_some_and(|next| follows_release(tenure.term, next)) => clean_stop,
-        "expired" | "failed" | "unready" | "lapsed" | "lost" | "clock_diverged" | "clock_stood" => {
-            Cause::Fault
-        }
-        "switchover" => Cause::Switchover,
-        _ => Cause::Planned,
+    match tenure.ended.as_ref().map(Ending::kind) {
+        Some(EndingKind::Fault) => Cause::Fault,
+        Some(EndingKind::Unrecorded) if tenure.is_crash_for_churn(next) => Cause::Fault,
+        Some(EndingKind::Unrecorded | EndingKind::CleanStop) => clean_stop,
+        Some(EndingKind::Switchover) => Cause::Switchover,
+        Some(EndingKind::Planned) | None => Cause::Planned,
     }
 }
 
-fn follows_release(term: Term, next: &Tenure) -> bool {
-    // After a brief leadership, `next` may still name the term that expired before that one.
-    next.after_release
-        || next.expired_term < Some(term) && next.nobody_led_ms.is_some_and(|ms| ms < MIN_EXPIRY_MS)
-}
-
-fn end_time(tenure: &Tenure) -> Option<Duration> {
-    unix_time(tenure.to.as_ref().or(tenure.ended_before.as_ref())?)
-}
-
-fn unix_time(rfc3339: &str) -> Option<Duration> {
-    rfc3339.parse::<Timestamp>().ok()?.as_duration().try_into().ok()
+fn end_time(tenure: &HistoryEntry) -> Option<Duration> {
+    tenure.end().map(WallTime::since_1970)
 }
 
 #[cfg(test)]

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_redis::{CrashedLeader, Scope, Selection};
-use quorate_runtime::{NotedBallot, Resigner, SteeringHandle, Tenure, rfc3339};
+use quorate_runtime::{HistoryEntry, NotedBallot, Resigner, SteeringHandle, WallTime};
 use tokio::time::{sleep, timeout};
 
 use crate::history::bucket::Bucket;
-use crate::history::{StoredTenure, parse_tenures};
+use crate::history::{StoredEntry, parse_tenures};
 use crate::notes::store::{NoteStore, Responses};
 
 /// How long to wait for the other voters after a quorum. One of them may have the ending that the leader
@@ -87,7 +87,7 @@ impl CrashRelease {
         let read = require_quorum(note_store.exchange_within(key, &[], GRACE).await)?;
         let ending = self.ending(parse_tenures(read.notes()).pop());
 
-        let notes = Vec::from_iter(ending.as_ref().map(Tenure::note));
+        let notes = Vec::from_iter(ending.as_ref().map(HistoryEntry::note));
         let crashed = crashed_leader(dead, handle.candidate_info().ttl);
         let announcing =
             |scope: &Scope| key(scope).with_notification(Some(scope.crash_notification(crashed)));
@@ -96,7 +96,7 @@ impl CrashRelease {
 
     /// The predecessor's entry with its ending, given the `latest` entry of the history. `None` if that
     /// leadership has an ending or a successor already.
-    fn ending(&self, latest: Option<Tenure>) -> Option<Tenure> {
+    fn ending(&self, latest: Option<HistoryEntry>) -> Option<HistoryEntry> {
         let NotedBallot { term, elected_us, renewed_us, .. } = self.dead;
         let mut tenure = match latest {
             Some(latest) if latest.term > term || latest.term == term && latest.to.is_some() => return None,
@@ -104,17 +104,18 @@ impl CrashRelease {
             // The leader was killed before it had written its entry.
             Some(_) | None => {
                 let info = self.handle.candidate_info();
-                let mut tenure = Tenure::default();
-                tenure.election.clone_from(&info.election);
-                tenure.identity.clone_from(&info.identity);
-                tenure.cluster.clone_from(&info.cluster);
-                tenure.revision.clone_from(&info.revision);
-                tenure.term = term;
-                tenure.from = rfc3339(elected_us);
-                tenure
+                HistoryEntry {
+                    election: info.election.clone(),
+                    identity: info.identity.clone(),
+                    cluster: info.cluster.clone(),
+                    revision: info.revision.clone(),
+                    term,
+                    from: WallTime::from_micros(elected_us),
+                    ..HistoryEntry::default()
+                }
             }
         };
-        tenure.end_as_killed_container(rfc3339(renewed_us.max(elected_us)));
+        tenure.end_as_killed_container(WallTime::from_micros(renewed_us.max(elected_us)));
         Some(tenure)
     }
 }

@@ -13,12 +13,11 @@ use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
 use quorate_host::clock;
-use quorate_proto::{EndReason, Moment, Term};
+use quorate_proto::{Moment, Term};
 use quorate_redis::check_election;
 use quorate_runtime::{
-    CandidateControl, CandidateInfo, CooldownCause, ElectionHandle, ElectionProgress, ElectionTask,
+    CandidateControl, CandidateInfo, CooldownCause, ElectionHandle, ElectionProgress, ElectionTask, Ending,
     MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier, WorkEvent, WorkHandle, WorkState,
-    end_reason_str,
 };
 use tokio::sync::watch;
 
@@ -82,7 +81,7 @@ impl ElectionEntry {
     /// Makes the history show `term` as lapsed, although the lease will be released: the program that held it
     /// is gone.
     pub fn record_lapse(&self, term: Term) {
-        self.steering.set_cause(term, end_reason_str(EndReason::Lapsed), None);
+        self.steering.set_cause(term, Ending::Lapsed, None);
     }
 
     fn name(&self) -> &str {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Term;
-use quorate_runtime::{Leader, Tenure};
+use quorate_runtime::{HistoryEntry, Leader};
 
 use self::refusal::SwitchoverError;
 use self::work_wait::WorkOutcome;
@@ -69,7 +69,7 @@ pub struct Succession<'a> {
     /// Who leads now; `None` only if it is certain that nobody does.
     pub present: Option<&'a Leader>,
     /// The leaderships of the election.
-    pub history: &'a [Tenure],
+    pub history: &'a [HistoryEntry],
     /// The outcome of the chosen candidate's work, if that candidate took over.
     pub work: WorkOutcome,
 }
@@ -124,8 +124,8 @@ impl Succession<'_> {
         {
             (self.work == WorkOutcome::Ready, self.work.append_work_problem(&took_over))
         } else if is_switchover_target(self.next) || brief.is_some() {
-            let why = brief.and_then(|one| one.ended.as_deref());
-            let why = why.map_or_else(String::new, |why| format!(" ({why})"));
+            let why = brief.and_then(|one| one.ended.as_ref());
+            let why = why.map_or_else(String::new, |why| format!(" ({})", why.word()));
             let now = present.map_or_else(|| "nobody leads now".to_owned(), leads);
             (false, format!("{} took over, but its leadership has ended already{why}: {now}", to.identity))
         } else {
@@ -233,8 +233,8 @@ pub(crate) async fn publish(
 
 /// How long nobody had led before this term, as `quorate history` shows it. `history` may be in any order.
 #[must_use]
-pub fn leaderless_time_before(history: &[Tenure], election: &str, term: Term) -> Option<f64> {
-    let mut own: Vec<Tenure> = history.iter().filter(|one| one.election == election).cloned().collect();
+pub fn leaderless_time_before(history: &[HistoryEntry], election: &str, term: Term) -> Option<f64> {
+    let mut own: Vec<HistoryEntry> = history.iter().filter(|one| one.election == election).cloned().collect();
     own.sort_by_key(|one| one.term);
     crate::history::reconcile_gaps(&mut own);
     own.iter().find(|one| one.term == term)?.nobody_led_ms
@@ -243,7 +243,6 @@ pub fn leaderless_time_before(history: &[Tenure], election: &str, term: Term) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::tenure;
 
     pub(super) fn candidate(identity: &str, unable: Option<&str>) -> CandidateStatus {
         let identity = identity.to_owned();
@@ -271,16 +270,16 @@ mod tests {
         let b = of_term("b", 8);
         let c = of_term("c", 9);
 
-        let tenure = |identity: &str, term, ended: Option<&str>, gap| {
-            tenure! {
-                election: "orders".to_owned(),
-                identity: identity.to_owned(),
-                term,
-                ended: ended.map(str::to_owned),
-                nobody_led_ms: gap
-            }
+        let tenure = |identity: &str, term, ended, gap| HistoryEntry {
+            election: "orders".to_owned(),
+            identity: identity.to_owned(),
+            term,
+            ended,
+            nobody_led_ms: gap,
+            ..HistoryEntry::default()
         };
-        let history = [tenure("b", 8, Some("failed"), Some(2.5)), tenure("c", 9, None, None)];
+        let history =
+            [tenure("b", 8, Some(quorate_runtime::Ending::Failed), Some(2.5)), tenure("c", 9, None, None)];
 
         let shown = |next, present, history| {
             let outcome = Succession { election: "orders", next, present, history, work: WorkOutcome::Ready }

@@ -24,19 +24,6 @@ use crate::placement::EntryId;
 const TTL: Duration = Duration::from_mins(2);
 const TERM: u64 = 7;
 
-/// A `Tenure` in the syntax of a struct, which another crate may not use for it.
-macro_rules! tenure {
-    ($($field:ident $(: $value:expr)?),+ $(,)?) => {
-        tenure! { $($field $(: $value)?,)+ ..quorate_runtime::Tenure::default() }
-    };
-    ($($field:ident $(: $value:expr)?,)+ ..$base:expr) => {{
-        let mut tenure = $base;
-        $(tenure.$field = { $(let $field = $value;)? $field };)+
-        tenure
-    }};
-}
-pub(crate) use tenure;
-
 fn node(urls: &[(&str, String)]) -> Node {
     let voter = |(name, url): &(&str, String)| {
         Voter::new(VoterSettings { name: (*name).to_owned(), ..settings(url) })

@@ -38,17 +38,15 @@ words! {
     }
 }
 
-words! {
-    /// How a job ended. A job is a command that `exec` does not restart.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    pub enum JobEnd {
-        /// The job exited by itself with 0.
-        Completed = "completed",
-        /// The job exited by itself with a non-zero code.
-        Failed = "failed",
-        /// The job was stopped before it finished.
-        Interrupted = "interrupted",
-    }
+/// How a job ended. A job is a command that `exec` does not restart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum JobEnd {
+    /// The job exited by itself with 0.
+    Completed,
+    /// The job exited by itself with a non-zero code.
+    Failed,
+    /// The job was stopped before it finished.
+    Interrupted,
 }
 
 words! {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::stream::{self, StreamExt};
 use quorate_config::Config;
 use quorate_proto::Term;
-use quorate_runtime::Tenure;
+use quorate_runtime::{HistoryEntry, WallTime};
 use quorate_steering::churn::{Cause, classify};
 use quorate_steering::read_settled_history;
 use serde::Serialize;
@@ -17,7 +17,7 @@ use crate::voters::POLL_BATCH_SIZE;
 /// The leaderships that the voters have recorded.
 pub struct History {
     /// The leaderships, oldest first.
-    pub tenures: Vec<Tenure>,
+    pub tenures: Vec<HistoryEntry>,
     client: AdminClient,
 }
 
@@ -26,7 +26,7 @@ pub struct History {
 pub struct Entry<'a> {
     /// The leadership.
     #[serde(flatten)]
-    pub tenure: &'a Tenure,
+    pub tenure: &'a HistoryEntry,
     /// How many changes count: the end of this leadership, and the crash of a predecessor that has no entry.
     pub churn: u8,
     /// Why the leadership ended, if it has.
@@ -37,12 +37,12 @@ pub struct Entry<'a> {
     pub follows_unlisted_crash: bool,
     /// When the election's previous leadership ended, if that is known.
     #[serde(skip)]
-    pub previous_end: Option<String>,
+    pub previous_end: Option<WallTime>,
 }
 
 /// Classifies the leaderships of any number of elections, and keeps their order.
 #[must_use]
-pub fn entries(tenures: &[Tenure]) -> Vec<Entry<'_>> {
+pub fn entries(tenures: &[HistoryEntry]) -> Vec<Entry<'_>> {
     let mut sorted = tenures.to_vec();
     sorted.sort_by(|one, other| (&one.election, one.term).cmp(&(&other.election, other.term)));
     let mut found = BTreeMap::new();
@@ -52,7 +52,7 @@ pub fn entries(tenures: &[Tenure]) -> Vec<Entry<'_>> {
         for tenure in history {
             let follows_crash = changes.next_if(|change| change.term < tenure.term).is_some();
             let cause = changes.next_if(|change| change.term == tenure.term).map(|change| change.cause);
-            let previous_end = std::mem::replace(&mut last_end, tenure.to.clone()).filter(|_| !follows_crash);
+            let previous_end = std::mem::replace(&mut last_end, tenure.to).filter(|_| !follows_crash);
             found.insert((&tenure.election, tenure.term), (cause, follows_crash, previous_end));
         }
     }
@@ -88,7 +88,7 @@ impl History {
     /// Polls the elections with a history entry that is still open (has no end), and returns the terms of
     /// their current leaders. An open entry may also belong to a leader that crashed without a successor.
     pub async fn leading_terms(&self) -> Vec<Term> {
-        let is_open = |tenure: &&Tenure| tenure.to.is_none() && tenure.ended_before.is_none();
+        let is_open = |tenure: &&HistoryEntry| tenure.end().is_none();
         let polling = self.tenures.iter().filter(is_open).map(async |tenure| {
             let voters = self.client.voters.for_election(&tenure.election);
             leader(&Report::new(&tenure.election, &voters.poll().await)).map(|leader| leader.term)

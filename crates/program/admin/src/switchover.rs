@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::Term;
-use quorate_runtime::{Leader, Tenure};
+use quorate_runtime::{HistoryEntry, Leader};
 use quorate_steering::{
     AwaitedWork, CandidateStatus, OperatorRequests, RequestStore, RosterStore, Succession, SwitchoverError,
     SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, WorkOutcome, begin_switchover,
@@ -296,13 +296,11 @@ async fn wait_for_work(
 
 /// Reads the history once the next leader has recorded the leaderless gap or, if its leadership has ended,
 /// the reason. Waits at most [`LEADERLESS_GAP_REPORT_TIMEOUT`].
-async fn settled_history(client: &AdminClient, next: &Leader, work: WorkOutcome) -> Vec<Tenure> {
+async fn settled_history(client: &AdminClient, next: &Leader, work: WorkOutcome) -> Vec<HistoryEntry> {
     let begun = clock::now().at;
     loop {
         let history = read_history(&client.note_store, &client.election).await.unwrap_or_default();
-        let has_reason = |one: &Tenure| {
-            one.term == next.term && one.to.is_some() && one.ended.as_deref() != Some("expired")
-        };
+        let has_reason = |one: &HistoryEntry| one.term == next.term && one.to.is_some() && !one.is_expired();
         let is_reported = if work == WorkOutcome::Ended {
             history.iter().any(has_reason)
         } else {

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_proto::{EndReason, Moment, Term};
+use quorate_proto::{Moment, Term};
 use quorate_work_contract::{Claim, RunResult, StopDecision, WorkEvent, WorkResults};
 
 use super::ElectionHandle;
 use crate::events::{ElectionEvent, rfc3339};
-use crate::metrics_sink::end_reason_str;
+use crate::history::{Ending, HistoryEntry};
 use crate::predecessor::Succession;
-use crate::status::{Pause, Tenure};
+use crate::status::Pause;
 
 /// How many ended pauses a candidate remembers, as many as the status page draws leaderships.
 const MAX_PAST_PAUSES: usize = 20;
@@ -32,7 +32,7 @@ pub trait EventSink: Send + Sync {
 pub(crate) struct OperatorState {
     pub(crate) pause: Option<Pause>,
     pub(super) past_pauses: Box<[Pause]>,
-    pub(super) history: Vec<Tenure>,
+    pub(super) history: Vec<HistoryEntry>,
     pub(super) other_clusters: OtherClusterCandidates,
     /// A term, and how long the election had no leader before that term.
     pub(super) gap: Option<(Term, Duration)>,
@@ -46,7 +46,7 @@ pub(crate) struct OperatorState {
     /// The last leadership that has ended.
     pub(super) ended: Option<EndedTerm>,
     /// The term that is being handed over, the reason, and who requested the handover.
-    pub(super) cause: Option<(Term, &'static str, Option<String>)>,
+    pub(super) cause: Option<(Term, Ending, Option<String>)>,
 }
 
 /// A leadership that has ended, with times by the wall clock in microseconds.
@@ -56,8 +56,8 @@ pub struct EndedTerm {
     pub(super) from_us: u64,
     /// When the leadership ended. A suspended process may have noticed the end only later.
     pub to_us: u64,
-    /// Why the leadership ended, as a value of [`Tenure::ended`].
-    pub why: &'static str,
+    /// Why the leadership ended.
+    pub why: Ending,
     /// Who requested the end of the leadership.
     pub by: Option<String>,
     /// How the leader's command ended.
@@ -97,7 +97,7 @@ impl OperatorState {
     /// resigns when its lease runs out, which would otherwise look like a handover.
     pub(super) fn record_lapse(&mut self, claim: &Claim, now: Moment) {
         if claim.stop_decision(now) == StopDecision::RanOut {
-            self.cause = Some((claim.term, end_reason_str(EndReason::Lapsed), None));
+            self.cause = Some((claim.term, Ending::Lapsed, None));
         }
     }
 }
@@ -127,7 +127,7 @@ impl SteeringHandle {
     }
 
     /// Sets the history that the election's status reports.
-    pub fn set_history(&self, history: Vec<Tenure>) {
+    pub fn set_history(&self, history: Vec<HistoryEntry>) {
         self.observations().operator_state.history = history;
     }
 
@@ -159,8 +159,8 @@ impl SteeringHandle {
         dead_predecessor.is_some_and(|dead| succession.is_none_or(|(latest, _)| latest <= dead))
     }
 
-    /// Records why `term` is handed over, as a value of [`Tenure::ended`], and who requested the handover.
-    pub fn set_cause(&self, term: Term, cause: &'static str, by: Option<String>) {
+    /// Records why `term` is handed over, and who requested the handover.
+    pub fn set_cause(&self, term: Term, cause: Ending, by: Option<String>) {
         // During a shutdown, the shutdown remains the reported cause.
         if !self.is_ending() {
             self.observations().operator_state.cause = Some((term, cause, by));

@@ -9,7 +9,7 @@ use prometheus::{Gauge, GaugeVec};
 
 use super::families::Families;
 use super::series::MetricResult;
-use crate::{ElectionHandle, Tenure};
+use crate::{ElectionHandle, Ending, EndingKind, HistoryEntry};
 
 /// How many of the latest unplanned changes of leader have a series. The voters keep ten leaderships of each
 /// election of a set.
@@ -49,7 +49,9 @@ impl HistorySeries {
         }
         set_ranks(&self.unplanned_changes, latest);
         let failures = match elections {
-            [only] => only.with_history(|history| end_times(history.iter().filter(|led| led.has_failed()))),
+            [only] => only.with_history(|history| {
+                end_times(history.iter().filter(|led| led.ended == Some(Ending::Failed)))
+            }),
             _ => RecentEventTimes::default(),
         };
         set_ranks(&self.failures, failures);
@@ -62,23 +64,17 @@ fn set_ranks(ranks: &[Gauge], times: RecentEventTimes) {
     }
 }
 
-fn unplanned_ends(history: &[Tenure], ttl: Duration) -> RecentEventTimes {
-    let unplanned = history.iter().enumerate().filter(|(index, tenure)| match tenure.ended.as_deref() {
-        Some("failed" | "unready" | "lapsed" | "lost" | "clock_diverged" | "clock_stood") => true,
-        // The history also says `expired` if a leader released its lease, but has not recorded why. In that
-        // case the successor did not have to wait for the lease to expire.
-        Some("expired") => {
-            let gap_ms = history.get(index + 1).and_then(|next| next.nobody_led_ms);
-            gap_ms.is_none_or(|ms| ms / 1e3 >= ttl.as_secs_f64() / 2.0)
-        }
-        _ => false,
-    });
-    end_times(unplanned.map(|(_, tenure)| tenure))
+fn unplanned_ends(history: &[HistoryEntry], ttl: Duration) -> RecentEventTimes {
+    let is_unplanned = |(index, entry): &(usize, &HistoryEntry)| match entry.ended.as_ref().map(Ending::kind)
+    {
+        Some(EndingKind::Fault) => true,
+        Some(EndingKind::Unrecorded) => entry.is_crash_for_unplanned_changes(history.get(index + 1), ttl),
+        Some(EndingKind::Planned | EndingKind::Switchover | EndingKind::CleanStop) | None => false,
+    };
+    end_times(history.iter().enumerate().filter(is_unplanned).map(|(_, entry)| entry))
 }
 
-fn end_times<'a>(oldest_first: impl DoubleEndedIterator<Item = &'a Tenure>) -> RecentEventTimes {
-    let mut ends = oldest_first.rev().filter_map(|tenure| {
-        tenure.to.as_ref().or(tenure.ended_before.as_ref())?.parse::<jiff::Timestamp>().ok()
-    });
-    std::array::from_fn(|_| ends.next().map_or(0.0, |end| end.as_duration().as_secs_f64()))
+fn end_times<'a>(oldest_first: impl DoubleEndedIterator<Item = &'a HistoryEntry>) -> RecentEventTimes {
+    let mut ends = oldest_first.rev().filter_map(HistoryEntry::end);
+    std::array::from_fn(|_| ends.next().map_or(0.0, |end| end.since_1970().as_secs_f64()))
 }

@@ -9,7 +9,8 @@ use quorate_testkit::manual::sync_page;
 
 use super::*;
 use crate::{
-    AttemptResult, CandidateInfo, DriverHandle, ElectionReason, Margins, MetricEvent, Tenure, VoterErrorKind,
+    AttemptResult, CandidateInfo, DriverHandle, ElectionReason, Ending, HistoryEntry, Margins, MetricEvent,
+    VoterErrorKind, WallTime,
 };
 
 const PAGE: &str = include_str!("../../../../../docs/reference/metrics.md");
@@ -179,17 +180,17 @@ fn slot_holder_does_not_count_free_slots_in_leaderless_metric() {
 }
 
 /// A leadership that ended at `second` after 1970 began.
-fn ended(second: u8, why: &str) -> Tenure {
-    Tenure {
-        to: Some(format!("1970-01-01T00:00:{second:02}Z")),
-        ended: Some(why.to_owned()),
-        ..Tenure::default()
+fn ended(second: u64, why: &str) -> HistoryEntry {
+    HistoryEntry {
+        to: Some(WallTime::after_1970(Duration::from_secs(second))),
+        ended: Some(Ending::from_word(why)),
+        ..HistoryEntry::default()
     }
 }
 
 /// The exported times of unplanned changes, latest first, for elections with these histories.
-fn unplanned_changes(histories: &[&[Tenure]]) -> Vec<u8> {
-    let with_history = |history: &&[Tenure]| {
+fn unplanned_changes(histories: &[&[HistoryEntry]]) -> Vec<u8> {
+    let with_history = |history: &&[HistoryEntry]| {
         let handle = handle("a");
         handle.for_steering().set_history(history.to_vec());
         handle.for_reading()
@@ -209,19 +210,21 @@ fn unplanned_changes_include_faults_but_not_handovers() {
     for why in ["expired", "failed", "unready", "lapsed", "lost", "clock_diverged", "clock_stood"] {
         assert_eq!(unplanned_changes(&[&[ended(1, why), ended(2, why)]]), [2, 1], "{why}");
     }
-    for why in ["shutdown", "resigned", "pause", "switchover", "failback", "balance", "trial", "completed"] {
+    let handovers =
+        ["shutdown", "resigned", "pause", "switchover", "failback", "balance", "trial", "completed"];
+    for why in handovers.into_iter().chain(["interrupted", "of a later version"]) {
         assert!(unplanned_changes(&[&[ended(1, why)]]).is_empty(), "{why}");
     }
 }
 
 #[test]
 fn leader_change_without_recorded_reason_is_unplanned_unless_takeover_is_immediate() {
-    let after = |ms| Tenure { nobody_led_ms: Some(ms), ..Tenure::default() };
+    let after = |ms| HistoryEntry { nobody_led_ms: Some(ms), ..HistoryEntry::default() };
     assert!(unplanned_changes(&[&[ended(1, "expired"), after(3.0)]]).is_empty());
     assert_eq!(unplanned_changes(&[&[ended(1, "expired"), after(10_100.0)]]), [1]);
     let mut unobserved = ended(1, "expired");
     unobserved.ended_before = unobserved.to.take();
-    assert_eq!(unplanned_changes(&[&[unobserved, Tenure::default()]]), [1]);
+    assert_eq!(unplanned_changes(&[&[unobserved, HistoryEntry::default()]]), [1]);
 }
 
 #[test]

@@ -1,12 +1,7 @@
 //! A leadership, as the history shows it.
 
-use quorate_proto::{EndReason, Term};
+use quorate_proto::Term;
 use serde::{Deserialize, Serialize};
-
-use crate::{JobEnd, end_reason_str};
-
-/// The value of [`Tenure::cut_off`] if the leader's whole container was killed.
-const CONTAINER_KILLED: &str = "container killed";
 
 /// One leadership in an election's history.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -61,36 +56,4 @@ pub struct Tenure {
     /// own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expired_term: Option<Term>,
-}
-
-impl Tenure {
-    /// Whether the leadership ended after its job had succeeded.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn has_completed(&self) -> bool {
-        self.ended.as_deref() == Some(JobEnd::Completed.word())
-    }
-
-    /// Whether the leadership ended because its work failed.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn has_failed(&self) -> bool {
-        self.ended.as_deref() == Some(JobEnd::Failed.word())
-    }
-
-    /// Whether the leadership ended because the leader's container was killed.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn was_container_killed(&self) -> bool {
-        self.cut_off.as_deref() == Some(CONTAINER_KILLED)
-    }
-
-    /// Records that the leader's container was killed soon after `last_renewal`.
-    #[doc(hidden)]
-    pub fn end_as_killed_container(&mut self, last_renewal: String) {
-        self.to = Some(last_renewal);
-        // This reason counts as churn.
-        self.ended = Some(end_reason_str(EndReason::Lapsed).to_owned());
-        self.cut_off = Some(CONTAINER_KILLED.to_owned());
-    }
 }

@@ -6,10 +6,10 @@
 
 use std::time::Duration;
 
-use quorate_runtime::Tenure;
+use quorate_runtime::{Ending, HistoryEntry};
 use serde::{Deserialize, Serialize};
 
-use super::{end_time, unix_time};
+use super::end_time;
 use crate::notes::digest::Digest;
 use crate::roster::CandidateStatus;
 
@@ -101,12 +101,12 @@ impl PodStarts {
     }
 
     /// Whether later lists of candidates may change what [`Self::is_rollout`] says of `history[index]`.
-    pub(super) fn is_cause_provisional(&self, history: &[Tenure], index: usize) -> bool {
+    pub(super) fn is_cause_provisional(&self, history: &[HistoryEntry], index: usize) -> bool {
         Some(self.read_at()) <= decision_deadline(&history[index], history.get(index + 1))
     }
 
     /// Whether a rollout caused the clean stop of `history[index]`; `None` while that is unknown.
-    pub(super) fn is_rollout(&self, history: &[Tenure], index: usize) -> Option<bool> {
+    pub(super) fn is_rollout(&self, history: &[HistoryEntry], index: usize) -> Option<bool> {
         let (earlier, [tenure, later @ ..]) = history.split_at(index) else { return None };
         let revision = Digest::of(tenure.revision.as_ref()?);
         let stop = end_time(tenure)?;
@@ -130,7 +130,7 @@ impl PodStarts {
             .is_some_and(|start| !is_same(start) && start.is_able && stop <= start.at + PROGRESS_DEADLINE);
         // A rollback during a trial starts no pod, because the old pods still run.
         let is_rolled_back = earlier.last().zip(next).is_some_and(|(previous, next)| {
-            previous.ended.as_deref() == Some("trial") && next.revision != tenure.revision
+            previous.ended == Some(Ending::Trial) && next.revision != tenure.revision
         });
         if has_surged || is_rolled_back {
             return Some(true);
@@ -150,19 +150,18 @@ impl PodStarts {
 }
 
 /// Until when the start of a pod decides about the stop of `tenure`.
-fn decision_deadline(tenure: &Tenure, next: Option<&Tenure>) -> Option<Duration> {
-    Some(end_time(tenure)? + DECISION_TIMEOUT).max(next.and_then(|next| unix_time(&next.from)))
+fn decision_deadline(tenure: &HistoryEntry, next: Option<&HistoryEntry>) -> Option<Duration> {
+    Some(end_time(tenure)? + DECISION_TIMEOUT).max(next.map(|next| next.from.since_1970()))
 }
 
 /// Whether the pod of `tenure` soon leads again, so that no rollout has replaced it. In a quick loop of
 /// resignations no pod starts, and the entries leave the history before [`DECISION_TIMEOUT`] has passed.
-fn leads_again(tenure: &Tenure, stop: Duration, later: &[Tenure]) -> bool {
+fn leads_again(tenure: &HistoryEntry, stop: Duration, later: &[HistoryEntry]) -> bool {
     later
         .iter()
         .take_while(|one| one.revision == tenure.revision)
         .find(|one| one.identity == tenure.identity && one.cluster == tenure.cluster)
-        .and_then(|again| unix_time(&again.from))
-        .is_some_and(|from| from <= stop + DECISION_TIMEOUT)
+        .is_some_and(|again| again.from.since_1970() <= stop + DECISION_TIMEOUT)
 }
 
 /// The revision in the name of a Deployment's pod, such as `7c9d5b6f48` in `billing-7c9d5b6f48-x2x7k`. For

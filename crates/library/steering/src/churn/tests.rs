@@ -2,27 +2,33 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
 
-use quorate_runtime::rfc3339;
-
 use super::pods::{PodNote, PodStarts};
 use super::tracker::ChurnTracker;
 use super::*;
 use crate::CandidateStatus;
-use crate::history::{StoredTenure, merge_history, with_inferred_ends};
-use crate::tests::tenure;
+use crate::history::{StoredEntry, merge_history, with_inferred_ends};
 
 const SECOND_US: u64 = 1_000_000;
 
 /// A leadership whose term is the time of its beginning.
-fn open_tenure(identity: &str, from: u64) -> Tenure {
-    tenure! { identity: identity.to_owned(), term: from, from: rfc3339(from * SECOND_US) }
+fn open_tenure(identity: &str, from: u64) -> HistoryEntry {
+    HistoryEntry {
+        identity: identity.to_owned(),
+        term: from,
+        from: WallTime::from_micros(from * SECOND_US),
+        ..HistoryEntry::default()
+    }
 }
 
-fn ended_tenure(identity: &str, from: u64, to: u64, why: &str) -> Tenure {
-    tenure! { to: Some(rfc3339(to * SECOND_US)), ended: Some(why.to_owned()), ..open_tenure(identity, from) }
+fn ended_tenure(identity: &str, from: u64, to: u64, why: &str) -> HistoryEntry {
+    HistoryEntry {
+        to: Some(WallTime::from_micros(to * SECOND_US)),
+        ended: Some(Ending::from_word(why)),
+        ..open_tenure(identity, from)
+    }
 }
 
-fn churn_terms(history: Vec<Tenure>) -> Vec<Term> {
+fn churn_terms(history: Vec<HistoryEntry>) -> Vec<Term> {
     classify(&with_inferred_ends(history))
         .iter()
         .filter(|change| change.cause.is_churn())
@@ -52,12 +58,12 @@ fn starts(pods: Pods<'_>, now: u64) -> PodStarts {
 }
 
 /// Each leader shuts down when the next one begins.
-fn shutdowns(leaders: Pods<'_>) -> Vec<Tenure> {
+fn shutdowns(leaders: Pods<'_>) -> Vec<HistoryEntry> {
     let entry = |(index, &(name, from)): (usize, &(&str, u64))| {
         let plain = leaders
             .get(index + 1)
             .map_or_else(|| open_tenure(name, from), |next| ended_tenure(name, from, next.1, "shutdown"));
-        tenure! { revision: Some(name[..1].to_owned()), ..plain }
+        HistoryEntry { revision: Some(name[..1].to_owned()), ..plain }
     };
     leaders.iter().enumerate().map(entry).collect()
 }
@@ -78,17 +84,17 @@ fn churn_includes_faults_and_switchovers_but_not_planned_changes() {
 #[test]
 fn next_history_entry_decides_whether_leader_without_recorded_end_crashed() {
     let before = |next| churn_terms(vec![open_tenure("a", 1), next]);
-    let after = |gap_ms| tenure! { nobody_led_ms: Some(gap_ms), ..open_tenure("b", 30) };
+    let after = |gap_ms| HistoryEntry { nobody_led_ms: Some(gap_ms), ..open_tenure("b", 30) };
     assert_eq!(before(open_tenure("b", 30)), [1]);
     assert_eq!(before(after(10_100.0)), [1]);
-    assert_eq!(before(tenure! { expired_term: Some(1), ..after(3.0) }), [1]);
-    assert_eq!(before(tenure! { expired_term: Some(15), ..after(10_100.0) }), [1, 15]);
+    assert_eq!(before(HistoryEntry { expired_term: Some(1), ..after(3.0) }), [1]);
+    assert_eq!(before(HistoryEntry { expired_term: Some(15), ..after(10_100.0) }), [1, 15]);
     assert!(before(after(3.0)).is_empty());
-    assert!(before(tenure! { after_release: true, ..after(2000.0) }).is_empty());
+    assert!(before(HistoryEntry { after_release: true, ..after(2000.0) }).is_empty());
 }
 
 /// The hosts lead in turn.
-fn host_stops(count: u64, hosts: u64, apart: u64, why: &str) -> Vec<Tenure> {
+fn host_stops(count: u64, hosts: u64, apart: u64, why: &str) -> Vec<HistoryEntry> {
     (0..count).map(|n| ended_tenure(&(n % hosts).to_string(), n * apart, (n + 1) * apart, why)).collect()
 }
 
@@ -116,7 +122,8 @@ fn three_deployments_on_three_hosts_are_not_churn_even_if_each_restart_hits_lead
 #[test]
 fn jobs_and_unrecorded_handovers_of_many_hosts_are_not_churn() {
     assert!(churn_terms(host_stops(30, 30, 1, "completed")).is_empty());
-    let unrecorded = (1..30_u64).map(|n| tenure! { after_release: true, ..open_tenure(&n.to_string(), n) });
+    let unrecorded =
+        (1..30_u64).map(|n| HistoryEntry { after_release: true, ..open_tenure(&n.to_string(), n) });
     assert!(churn_terms(unrecorded.collect()).is_empty());
 }
 
@@ -160,7 +167,7 @@ fn pod_starts_distinguish_rollouts_from_evictions() {
 #[test]
 fn rollback_during_trial_counts_as_rollout() {
     let mut history = shutdowns(&[("a1", 1), ("b1", 100), ("a1", 110)]);
-    history[0].ended = Some("trial".to_owned());
+    history[0].ended = Some(Ending::Trial);
     assert_eq!(starts(&[("a1", 0), ("b1", 99)], 999).is_rollout(&history, 1), Some(true));
 }
 
@@ -177,9 +184,9 @@ fn repeated_resignations_count_as_churn_even_after_leaving_history() {
 #[test]
 fn same_name_in_other_revision_or_cluster_is_different_pod() {
     let pods = starts(&[("b1", 105)], 110);
-    let [stopped, next]: [Tenure; 2] = shutdowns(&[("a1", 1), ("a1", 100)]).try_into().unwrap();
-    let updated = tenure! { revision: Some("b".to_owned()), ..next.clone() };
-    for namesake in [updated, tenure! { cluster: Some("west".to_owned()), ..next }] {
+    let [stopped, next]: [HistoryEntry; 2] = shutdowns(&[("a1", 1), ("a1", 100)]).try_into().unwrap();
+    let updated = HistoryEntry { revision: Some("b".to_owned()), ..next.clone() };
+    for namesake in [updated, HistoryEntry { cluster: Some("west".to_owned()), ..next }] {
         assert_eq!(pods.is_rollout(&[stopped.clone(), namesake], 0), Some(true));
     }
 }
@@ -237,7 +244,7 @@ fn churn_tracker_remembers_100_leader_changes_after_history_drops_entries() {
 
 #[test]
 fn standby_counts_crashes_missing_from_history() {
-    let after = |term| tenure! { expired_term: Some(term), ..open_tenure("b", term + 10) };
+    let after = |term| HistoryEntry { expired_term: Some(term), ..open_tenure("b", term + 10) };
     let mut tracker = ChurnTracker::default();
     for term in [10, 20, 30] {
         tracker.record_observed(after(term));
@@ -281,7 +288,7 @@ fn revision_is_parsed_from_identity_containing_pod_name() {
 
 #[test]
 fn failed_attempt_after_crash_adds_no_churn() {
-    let attempt = |from| tenure! { expired_term: Some(10), ..open_tenure("b", from) };
+    let attempt = |from| HistoryEntry { expired_term: Some(10), ..open_tenure("b", from) };
     let mut tracker = ChurnTracker::default();
     tracker.record_observed(attempt(20));
     tracker.on_read(true, Duration::from_secs(25));
@@ -291,7 +298,8 @@ fn failed_attempt_after_crash_adds_no_churn() {
 
 #[test]
 fn lease_expiry_reported_by_two_successors_counts_as_churn_once() {
-    let after = |ms, tenure: Tenure| tenure! { expired_term: Some(1), nobody_led_ms: Some(ms), ..tenure };
+    let after =
+        |ms, tenure: HistoryEntry| HistoryEntry { expired_term: Some(1), nobody_led_ms: Some(ms), ..tenure };
     assert_eq!(
         churn_terms(vec![
             open_tenure("a", 1),

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_proto::Term;
-use quorate_runtime::{CountedChange, Tenure};
+use quorate_runtime::{CountedChange, HistoryEntry};
 
 use super::pods::PodStarts;
-use super::{Cause, Change, classify, unix_time};
-use crate::history::{StoredTenure, with_inferred_ends};
+use super::{Cause, Change, classify};
+use crate::history::with_inferred_ends;
 
 /// How many counted changes are remembered, and so the highest threshold of the alert. As many ignored ones
 /// are remembered.
@@ -26,7 +26,7 @@ pub(crate) struct ChurnTracker {
     /// The remembered changes, sorted by term.
     changes: Vec<Change>,
     /// The leaderships that this candidate has seen, and has not found in the history yet.
-    observed_tenures: Vec<Tenure>,
+    observed_tenures: Vec<HistoryEntry>,
     /// When the history was last read, or could not be read.
     read_at: Duration,
     is_readable: bool,
@@ -39,7 +39,7 @@ pub(crate) struct ChurnTracker {
 
 impl ChurnTracker {
     /// Notes a leadership that this candidate has held or seen.
-    pub(crate) fn record_observed(&mut self, tenure: Tenure) {
+    pub(crate) fn record_observed(&mut self, tenure: HistoryEntry) {
         self.observed_tenures.retain(|known| known.term != tenure.term);
         if self.observed_tenures.len() == MAX_OBSERVED {
             self.observed_tenures.remove(0);
@@ -77,7 +77,7 @@ impl ChurnTracker {
     }
 
     /// Classifies the `stored` history, and remembers its changes.
-    pub(crate) fn count(&mut self, stored: &[Tenure], pods: &PodStarts) {
+    pub(crate) fn count(&mut self, stored: &[HistoryEntry], pods: &PodStarts) {
         let missing = self.missing_from(stored);
         let mut history = merge_missing(stored, if self.is_readable { &[] } else { &missing });
         self.awaits_pod_starts = false;
@@ -128,7 +128,7 @@ impl ChurnTracker {
 
     /// The `stored` entries to write again, with what this candidate has found out about rollouts. Returns
     /// each finding once.
-    pub(crate) fn take_tenures_to_rewrite(&mut self, stored: &[Tenure]) -> Vec<Tenure> {
+    pub(crate) fn take_tenures_to_rewrite(&mut self, stored: &[HistoryEntry]) -> Vec<HistoryEntry> {
         let mut amendments = self.with_new_findings(stored);
         let findings = amendments.iter().map(|tenure| (tenure.term, tenure.rollout)).collect();
         let already_sent = std::mem::replace(&mut self.sent_rollout_findings, findings);
@@ -137,15 +137,13 @@ impl ChurnTracker {
     }
 
     /// The `stored` entries that lack this tracker's finding about a rollout, each amended with it.
-    pub(crate) fn with_new_findings(&self, stored: &[Tenure]) -> Vec<Tenure> {
+    pub(crate) fn with_new_findings(&self, stored: &[HistoryEntry]) -> Vec<HistoryEntry> {
         let mut amendments = Vec::new();
         // Leave an entry alone while its leader may still record the end.
         for tenure in stored.iter().filter(|tenure| tenure.to.is_some() && !tenure.is_expired()) {
             let rollout = self.is_rollout(tenure.term);
             if rollout.is_some() && rollout != tenure.rollout {
-                let mut amended = tenure.clone();
-                amended.rollout = rollout;
-                amendments.push(amended);
+                amendments.push(HistoryEntry { rollout, ..tenure.clone() });
             }
         }
         amendments
@@ -161,37 +159,35 @@ impl ChurnTracker {
     }
 
     /// Drops the observed leaderships that are `stored`, and returns the others whose entries are overdue.
-    fn missing_from(&mut self, stored: &[Tenure]) -> Vec<Tenure> {
-        let is_stored = |seen: &Tenure| {
+    fn missing_from(&mut self, stored: &[HistoryEntry]) -> Vec<HistoryEntry> {
+        let is_stored = |seen: &HistoryEntry| {
             stored.iter().any(|entry| entry.term == seen.term && (entry.to.is_some() || seen.to.is_none()))
         };
         self.observed_tenures.retain(|seen| !is_stored(seen));
         self.observed_tenures.shrink_to_fit();
-        let is_overdue = |seen: &&Tenure| {
-            unix_time(&seen.from).is_some_and(|from| from + ENTRY_WRITE_TIMEOUT <= self.read_at)
-        };
+        let is_overdue = |seen: &&HistoryEntry| seen.from.since_1970() + ENTRY_WRITE_TIMEOUT <= self.read_at;
         self.observed_tenures.iter().filter(is_overdue).cloned().collect()
     }
 
     /// Counts the expiry that preceded an observed leadership, unless the expired term has another cause
     /// already.
-    fn count_expiry_before(&mut self, seen: &Tenure) {
-        if let Some((term, at)) = seen.expired_term.zip(unix_time(&seen.from))
+    fn count_expiry_before(&mut self, seen: &HistoryEntry) {
+        if let Some(term) = seen.expired_term
             && let Err(index) = self.changes.binary_search_by_key(&term, |known| known.term)
         {
-            self.changes.insert(index, Change { term, at, cause: Cause::Fault });
+            self.changes.insert(index, Change { term, at: seen.from.since_1970(), cause: Cause::Fault });
         }
     }
 }
 
 /// The `stored` history with the `missing` leaderships, sorted by term.
-fn merge_missing(stored: &[Tenure], missing: &[Tenure]) -> Vec<Tenure> {
+fn merge_missing(stored: &[HistoryEntry], missing: &[HistoryEntry]) -> Vec<HistoryEntry> {
     let mut all: BTreeMap<_, _> =
         stored.iter().chain(missing).map(|tenure| (tenure.term, tenure.clone())).collect();
     if missing.is_empty() {
         return all.into_values().collect();
     }
-    all.values_mut().for_each(Tenure::clear_inferred_end);
+    all.values_mut().for_each(HistoryEntry::clear_inferred_end);
     let mut history = with_inferred_ends(all.into_values().collect());
     history.sort_by_key(|tenure| tenure.term);
     history

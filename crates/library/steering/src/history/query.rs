@@ -9,11 +9,11 @@ use futures_util::stream::{self, StreamExt};
 use quorate_host::clock;
 use quorate_proto::VoterSet;
 use quorate_redis::{MAX_NOTES, MAX_SLOTS, Note, Scope, Selection, slot_name};
-use quorate_runtime::{Tenure, rfc3339};
+use quorate_runtime::{Ending, HistoryEntry, WallTime};
 
 use super::bucket::Bucket;
 use super::retention::ordered_writes;
-use super::{StoredTenure, merge_history, parse_tenures, reconcile_gaps, with_inferred_ends};
+use super::{StoredEntry, merge_history, parse_tenures, reconcile_gaps, with_inferred_ends};
 use crate::notes::store::{NoteStore, Responses};
 
 /// How long a reader of the history waits after a change, so that the leaders have written by then.
@@ -26,22 +26,24 @@ const BUCKETS_PER_REQUEST: usize = 8;
 /// How many buckets (parts of the history) are copied concurrently: up to 3 MB, which must arrive within one
 /// timeout. A silent voter costs a timeout for each of the four batches.
 const BUCKETS_COPIED_AT_ONCE: usize = 33;
+/// How long a leader may take to record why its term ended, in microseconds: twice the [`READ_DELAY`].
+const END_REASON_TIMEOUT_US: u64 = 2_000_000;
 /// For how long a failure is shown once another leadership has followed, in microseconds: five minutes, as on
 /// the status page.
 const FAILURE_SHOWN_US: u64 = 300_000_000;
 
 /// The latest leaderships of an election, oldest first. `None` if no quorum of voters responds.
-pub async fn read(note_store: &NoteStore, election: &str) -> Option<Vec<Tenure>> {
+pub async fn read(note_store: &NoteStore, election: &str) -> Option<Vec<HistoryEntry>> {
     let selection = Selection::Elections { names: [election.to_owned()].into(), latest: MAX_NOTES };
     Some(merge_history(read_buckets(note_store, &Bucket::of(election), &selection).await?.lists()))
 }
 
 /// Reads the history of all slots of `name`, or of the whole key prefix. If a term has just ended, waits for
 /// its leader to record why. `None` if no quorum responds.
-pub async fn read_settled(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Tenure>> {
+pub async fn read_settled(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<HistoryEntry>> {
     let history = read_slots(note_store, name).await?;
-    let wall_us = clock::now().wall_us;
-    if !history.iter().any(|tenure| tenure.awaits_end_reason(wall_us)) {
+    let recent_cutoff = WallTime::from_micros(clock::now().wall_us.saturating_sub(END_REASON_TIMEOUT_US));
+    if !history.iter().any(|tenure| tenure.is_expired() && tenure.end() > Some(recent_cutoff)) {
         return Some(history);
     }
     tokio::time::sleep(READ_DELAY).await;
@@ -49,15 +51,15 @@ pub async fn read_settled(note_store: &NoteStore, name: Option<&str>) -> Option<
 }
 
 /// The election's last leadership whose work failed, if the failure is recent or nobody has led since.
-pub async fn read_last_failure(note_store: &NoteStore, election: &str) -> Option<Tenure> {
+pub async fn read_last_failure(note_store: &NoteStore, election: &str) -> Option<HistoryEntry> {
     let history = read(note_store, election).await?;
-    let recent_cutoff = rfc3339(clock::now().wall_us.saturating_sub(FAILURE_SHOWN_US));
+    let recent_cutoff = WallTime::from_micros(clock::now().wall_us.saturating_sub(FAILURE_SHOWN_US));
     let (later_ones, failure) =
-        history.into_iter().rev().enumerate().find(|(_, tenure)| tenure.has_failed())?;
-    (later_ones == 0 || failure.to.as_ref() > Some(&recent_cutoff)).then_some(failure)
+        history.into_iter().rev().enumerate().find(|(_, tenure)| tenure.ended == Some(Ending::Failed))?;
+    (later_ones == 0 || failure.to > Some(recent_cutoff)).then_some(failure)
 }
 
-async fn read_slots(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Tenure>> {
+async fn read_slots(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<HistoryEntry>> {
     let mut history = if let Some(name) = name {
         let slots = (0..MAX_SLOTS).map(|slot| slot_name(name, slot));
         let selection = Selection::Elections { names: slots.clone().collect(), latest: MAX_NOTES };
@@ -81,7 +83,7 @@ async fn read_buckets(store: &NoteStore, buckets: &[Bucket], selection: &Selecti
 }
 
 /// The whole history of the key prefix, oldest first. Removes the voters that fail from `voters`.
-pub(crate) async fn read_all(note_store: &NoteStore, voters: &mut VoterSet) -> Vec<Tenure> {
+pub(crate) async fn read_all(note_store: &NoteStore, voters: &mut VoterSet) -> Vec<HistoryEntry> {
     let buckets: Vec<_> = Bucket::all().collect();
     let key = |scope: &Scope, bucket: &Bucket| bucket.key(scope, &Selection::All);
     let responses = note_store.read_many(voters, &buckets, key, BUCKETS_PER_REQUEST).await;
@@ -96,8 +98,8 @@ pub async fn replicate(note_store: &NoteStore) {
         let mut all = parse_tenures(responses.notes());
         // Write the oldest leaderships first, because a full voter evicts entries in the order in which they
         // were written.
-        all.sort_by(|one, other| one.from.cmp(&other.from));
-        let all: Vec<_> = all.iter().map(Tenure::note).collect();
+        all.sort_by_key(|tenure| tenure.from);
+        let all: Vec<_> = all.iter().map(HistoryEntry::note).collect();
         note_store.repair(key, &responses, |notes| ordered_writes(&all, notes)).await;
     };
     for buckets in Bucket::all().collect::<Vec<_>>().chunks(BUCKETS_COPIED_AT_ONCE) {

@@ -1,25 +1,25 @@
 //! Decides which leaderships the voters keep, and which writes repair a voter's history.
 
 use quorate_redis::Note;
-use quorate_runtime::Tenure;
+use quorate_runtime::HistoryEntry;
 
-use super::{StoredTenure, has_end};
+use super::{StoredEntry, has_end};
 
 /// Keeps the latest `max` leaderships of each election, and `capacity` in all. Returns those beyond `max`.
 /// `history` is sorted by election and term.
-pub(crate) fn take_excess(history: &mut Vec<Tenure>, max: usize, capacity: usize) -> Vec<Note> {
+pub(crate) fn take_excess(history: &mut Vec<HistoryEntry>, max: usize, capacity: usize) -> Vec<Note> {
     let by_election = history.chunk_by(|one, other| one.election == other.election);
     let surplus: Vec<_> =
         by_election.flat_map(|all| &all[..all.len().saturating_sub(max)]).cloned().collect();
     history.retain(|tenure| !surplus.contains(tenure));
-    let mut begins: Vec<_> = history.iter().map(|tenure| tenure.from.clone()).collect();
+    let mut begins: Vec<_> = history.iter().map(|tenure| tenure.from).collect();
     begins.sort_unstable();
     if let Some(oldest) =
-        begins.len().checked_sub(capacity.saturating_add(1)).map(|dropped| &begins[dropped + 1])
+        begins.len().checked_sub(capacity.saturating_add(1)).map(|dropped| begins[dropped + 1])
     {
-        history.retain(|tenure| tenure.from >= *oldest);
+        history.retain(|tenure| tenure.from >= oldest);
     }
-    surplus.iter().map(Tenure::note).collect()
+    surplus.iter().map(HistoryEntry::note).collect()
 }
 
 /// The writes that repair a voter that has `notes`. Removals come first, to make room for missing notes.
@@ -63,14 +63,13 @@ pub(crate) fn ordered_writes(all: &[Note], notes: &[Note]) -> Vec<Note> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::tenure;
 
     const ROOM: usize = 100;
 
     #[test]
     fn missing_history_is_restored_unless_voter_is_full() {
         let notes = |terms: std::ops::Range<u64>| -> Vec<Note> {
-            terms.map(|term| tenure! { term }.note()).collect()
+            terms.map(|term| HistoryEntry { term, ..HistoryEntry::default() }.note()).collect()
         };
         let known = notes(0..60);
         assert_eq!(missing_notes(&known, &notes(59..60), ROOM), notes(0..59));
@@ -80,9 +79,13 @@ mod tests {
 
     #[test]
     fn churning_election_does_not_evict_other_history() {
-        let tenure = |election: &str, term| tenure! { election: election.to_owned(), term };
+        let tenure = |election: &str, term| HistoryEntry {
+            election: election.to_owned(),
+            term,
+            ..HistoryEntry::default()
+        };
         let mut history: Vec<_> = (1..=12).map(|term| tenure("a", term)).chain([tenure("b", 1)]).collect();
-        let at_voter: Vec<_> = history[1..].iter().map(Tenure::note).collect();
+        let at_voter: Vec<_> = history[1..].iter().map(HistoryEntry::note).collect();
         let surplus = take_excess(&mut history, 10, ROOM);
         assert_eq!((history.len(), history[0].term), (11, 3));
         let removed = removal_writes(&surplus, &at_voter);
@@ -91,8 +94,8 @@ mod tests {
 
     #[test]
     fn history_repair_copies_missing_leadership_end_to_voter() {
-        let open = tenure! { term: 7 };
-        let ended = [tenure! { to: Some(String::new()), ..open.clone() }.note()];
+        let open = HistoryEntry { term: 7, ..HistoryEntry::default() };
+        let ended = [HistoryEntry { to: Some(open.from), ..open.clone() }.note()];
         assert_eq!(missing_notes(&ended, &[open.note()], ROOM), ended);
         assert!(
             missing_notes(&[open.note()], &ended, ROOM).is_empty()

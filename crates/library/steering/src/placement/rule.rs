@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use quorate_proto::balance::{BalanceAction, MemberId};
 use quorate_proto::{Term, words};
+use quorate_runtime::Ending;
 
 use crate::operator_requests::{Switchover, SwitchoverCause};
 use crate::roster::{CandidateStatus, member_id};
@@ -27,22 +28,33 @@ const SWITCHOVER_DELAY_TTL_DIVISOR: u32 = 2;
 /// is bounded, because the published status of a proven candidate outlives its crash.
 const UNPROVEN_DELAY_TTL_DIVISOR: u32 = 2;
 
-words! {
-    /// Why a leader hands over although its work has not failed.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub enum HandoverReason {
-        /// The election is paused.
-        Pause = "pause",
-        /// An operator has chosen another candidate.
-        Switchover = "switchover",
-        /// A candidate with a higher priority is back.
-        Failback = "failback",
-        /// Another member of the set has less than its share.
-        Balance = "balance",
-        /// A candidate of a new revision has to show that its work gets ready.
-        Trial = "trial",
-        /// The work has not been ready for too long.
-        Unready = "unready",
+/// Why a leader hands over although its work has not failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HandoverReason {
+    /// The election is paused.
+    Pause,
+    /// An operator has chosen another candidate.
+    Switchover,
+    /// A candidate with a higher priority is back.
+    Failback,
+    /// Another member of the set has less than its share.
+    Balance,
+    /// A candidate of a new revision has to show that its work gets ready.
+    Trial,
+    /// The work has not been ready for too long.
+    Unready,
+}
+
+impl HandoverReason {
+    pub(crate) fn ending(self) -> Ending {
+        match self {
+            Self::Pause => Ending::Pause,
+            Self::Switchover => Ending::Switchover,
+            Self::Failback => Ending::Failback,
+            Self::Balance => Ending::Balance,
+            Self::Trial => Ending::Trial,
+            Self::Unready => Ending::Unready,
+        }
     }
 }
 

@@ -2,16 +2,16 @@
 
 use quorate_proto::Ballot;
 use quorate_redis::{Scope, Selection};
-use quorate_runtime::{DriverHandle, ObservedLeader};
+use quorate_runtime::{DriverHandle, HistoryEntry, ObservedLeader};
 
 use super::*;
-use crate::history::StoredTenure;
+use crate::history::StoredEntry;
 use crate::history::bucket::Bucket;
 use crate::history::recorder::{Recorder, RecorderEvent};
 
 /// Writes a leadership as another process would.
 async fn write_tenure(note_store: &NoteStore, bucket: Bucket) {
-    let tenure = tenure! { election: "orders".to_owned(), term: TERM };
+    let tenure = HistoryEntry { election: "orders".to_owned(), term: TERM, ..HistoryEntry::default() };
     let key = |scope: &Scope| bucket.key(scope, &Selection::All);
     assert!(note_store.is_quorum(&note_store.exchange(key, &[tenure.note()]).await));
 }

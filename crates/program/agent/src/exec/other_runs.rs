@@ -20,7 +20,9 @@ use quorate_config::once::NumberedJob;
 use quorate_host::{clock, task};
 use quorate_proto::{Moment, Now, Term, Timing, whole_ms};
 use quorate_redis::VoterErrorKind;
-use quorate_runtime::{ElectionHandle, HolderInfo, Leader, Phase, Rival, Tenure, VoterStanding, rfc3339};
+use quorate_runtime::{
+    ElectionHandle, Ending, HistoryEntry, HolderInfo, Leader, Phase, Rival, VoterStanding, WallTime,
+};
 use quorate_steering::{NoteStore, read_history, unreadable_voters};
 use quorate_supervisor::gate::runner::{Acquire, NotElectedReason};
 use tokio::task::JoinHandle;
@@ -70,11 +72,11 @@ enum State {
         may_be_incomplete: bool,
     },
     /// A pod of a Job with the same name has completed this run.
-    Completed(Box<Tenure>),
+    Completed(Box<HistoryEntry>),
 }
 
 enum History {
-    Read(Vec<Tenure>),
+    Read(Vec<HistoryEntry>),
     NoQuorum,
     Forbidden,
 }
@@ -160,7 +162,10 @@ impl DuplicateRunDetector {
         }
 
         let history = self.poll_history_task(now);
-        let completed = self.runs_of_same_schedule(history.as_ref()).find(|run| run.has_completed()).cloned();
+        let completed = self
+            .runs_of_same_schedule(history.as_ref())
+            .find(|run| run.ended == Some(Ending::Completed))
+            .cloned();
         if let Some(run) = completed {
             self.state = State::Completed(Box::new(run));
             return;
@@ -202,7 +207,10 @@ impl DuplicateRunDetector {
     }
 
     /// The leaderships of Jobs with the name of this pod's Job, if a `CronJob` has scheduled that.
-    fn runs_of_same_schedule<'a>(&'a self, history: Option<&'a History>) -> impl Iterator<Item = &'a Tenure> {
+    fn runs_of_same_schedule<'a>(
+        &'a self,
+        history: Option<&'a History>,
+    ) -> impl Iterator<Item = &'a HistoryEntry> {
         let tenures = if let Some(History::Read(tenures)) = history { tenures.as_slice() } else { &[] };
         let own = NumberedJob::of(&self.contender.handle.candidate_info().identity)
             .filter(|job| job.is_scheduled(self.started_at.wall_us));
@@ -308,12 +316,13 @@ impl DuplicateRunDetector {
 
     /// Whether `tenure` belongs to the current run of the job: it began at most `--hold-at-least` before this
     /// process started, or lasted until that start.
-    fn is_this_run(&self, tenure: &Tenure) -> bool {
+    fn is_this_run(&self, tenure: &HistoryEntry) -> bool {
         let is_retry = is_earlier_pod_of_own_job(&self.contender.handle, Some(&tenure.identity))
-            || tenure.has_failed() && matches!(self.acquire, Acquire::Once { retries_failures: true, .. });
+            || tenure.ended == Some(Ending::Failed)
+                && matches!(self.acquire, Acquire::Once { retries_failures: true, .. });
         !is_retry
-            && (tenure.from >= rfc3339(self.hold_window_start_ms() * 1000)
-                || tenure.to >= Some(rfc3339(self.started_at.wall_us)))
+            && (tenure.from >= WallTime::from_micros(self.hold_window_start_ms() * 1000)
+                || tenure.to >= Some(WallTime::from_micros(self.started_at.wall_us)))
     }
 
     /// Logs why this process does not run the job. `None` if other runs are not the reason.

@@ -3,7 +3,7 @@
 //! They are computed from the history that the candidate has read anyway, and are never stored.
 
 use quorate_proto::Term;
-use quorate_runtime::{Tenure, rfc3339};
+use quorate_runtime::{HistoryEntry, WallTime};
 use quorate_steering::churn::{Cause, Change, classify};
 use serde::Serialize;
 
@@ -12,20 +12,20 @@ use serde::Serialize;
 pub(super) struct LeaderChange {
     /// The term that ended. The history lacks it if its leader crashed before writing an entry.
     term: Term,
-    at: String,
+    at: WallTime,
     cause: &'static str,
     churn: bool,
 }
 
 /// The changes in the `history` of one election, sorted by term.
-pub(super) fn leader_changes(history: &[Tenure]) -> Vec<LeaderChange> {
+pub(super) fn leader_changes(history: &[HistoryEntry]) -> Vec<LeaderChange> {
     // The history is sorted by the leaders' clocks, which may disagree.
     let mut by_term = history.to_vec();
     by_term.sort_by_key(|tenure| tenure.term);
 
     let describe = |Change { term, at, cause }| LeaderChange {
         term,
-        at: rfc3339(u64::try_from(at.as_micros()).unwrap_or(u64::MAX)),
+        at: WallTime::after_1970(at),
         cause: cause_name(cause),
         churn: cause.is_churn(),
     };

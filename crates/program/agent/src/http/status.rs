@@ -128,7 +128,7 @@ pub(super) async fn status(
         let entry = endpoints.single_election(query)?;
         let candidates = listed(entry.candidates(now.at));
         let snapshot = entry.handle.snapshot(now);
-        let leader_changes = leader_changes(&snapshot.history);
+        let leader_changes = entry.handle.with_history(leader_changes);
         let knowledge = LeaderKnowledge::new(&entry.handle, now);
         let past_pauses = entry.handle.past_pauses();
         let election =

@@ -10,7 +10,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use quorate_host::clock;
 use quorate_http::server::{Connection, Peer};
-use quorate_runtime::{Leader, Tenure};
+use quorate_runtime::{HistoryEntry, Leader};
 use quorate_steering::{
     AwaitedWork, CandidateStatus, ElectionEntry, Succession, SwitchoverError, SwitchoverPlan,
     SwitchoverRequest, WorkOutcome, leaderless_time_before, unready_leader,
@@ -79,6 +79,7 @@ async fn perform_switchover(entry: &ElectionEntry, peer: Peer, query: &str) -> R
 /// Waits for the next leader and its work.
 async fn wait_for_outcome_response(entry: &ElectionEntry, plan: &SwitchoverPlan) -> Response {
     let handle = &entry.handle;
+    let election = &handle.candidate_info().election;
     let message = "the leader still leads: its work has not stopped yet, a worker was promised more time, or the chosen candidate has dropped out";
     let mut response = text_response(StatusCode::ACCEPTED, message);
     let mut last_term = plan.from.term;
@@ -88,23 +89,19 @@ async fn wait_for_outcome_response(entry: &ElectionEntry, plan: &SwitchoverPlan)
         let Some(next) = poll_until_some(HANDOVER_TIMEOUT, next).await else { break };
         let work = work_outcome(entry, &plan.to, &next, true).await;
         if work == WorkOutcome::Ended {
-            let has_reason = |tenure: &Tenure| tenure.term == next.term && tenure.ended.is_some();
+            let has_reason = |tenure: &HistoryEntry| tenure.term == next.term && tenure.ended.is_some();
             poll_until_some(LEADERLESS_GAP_REPORT_TIMEOUT, || {
-                handle.snapshot(clock::now()).history.into_iter().find(has_reason)
+                handle.with_history(|history| history.iter().any(has_reason).then_some(()))
             })
             .await;
         }
 
-        let gap = || {
-            let status = handle.snapshot(clock::now());
-            leaderless_time_before(&status.history, &status.election, next.term)
-        };
+        let gap = || handle.with_history(|history| leaderless_time_before(history, election, next.term));
         poll_until_some(LEADERLESS_GAP_REPORT_TIMEOUT, gap).await;
 
-        let status = handle.snapshot(clock::now());
-        let election = status.election.as_str();
-        let history = &status.history[..];
-        let succession = Succession { election, next: &next, present: status.leader.as_ref(), history, work };
+        let present = handle.leader(clock::now().at);
+        let history = &handle.with_history(<[HistoryEntry]>::to_vec);
+        let succession = Succession { election, next: &next, present: present.as_ref(), history, work };
         let outcome = succession.outcome(plan);
         response = text_response(status_code(outcome.is_done, work), outcome.message);
         if !succession.was_failed_attempt() {

@@ -108,7 +108,7 @@ const HISTORY_KEY: &str = "quorate:memory:notes:history:singles";
 fn store_legacy_history(world: &World) {
     let note = |term| {
         let tenure = format!(
-            r#"{{"election":"orders","identity":"earlier","term":{term},"from":"2001","to":"2002"}}"#
+            r#"{{"election":"orders","identity":"earlier","term":{term},"from":"2001-01-01T00:00:00.000Z","to":"2002-01-01T00:00:00.000Z"}}"#
         );
         format!(r#"["{term} orders",{tenure:?},9999999999999]"#)
     };

@@ -1,6 +1,6 @@
 //! A container that was killed while it led releases that lease when it restarts.
 
-use quorate_runtime::Tenure;
+use quorate_runtime::{Ending, HistoryEntry};
 use quorate_sim::oracles::Verdict;
 use quorate_sim::workloads::{config, programs};
 
@@ -45,7 +45,7 @@ async fn next_leader(world: &World) -> (usize, Duration) {
 }
 
 /// What `quorate history` reads.
-async fn read_history(world: &Arc<World>) -> Vec<Tenure> {
+async fn read_history(world: &Arc<World>) -> Vec<HistoryEntry> {
     result_of(world, OPERATOR_HOST, async |process| {
         quorate_admin::history::History::read(&config(&process), false).await.unwrap().tenures
     })
@@ -164,7 +164,7 @@ fn ending_written_by_leader_survives_restart() {
         kill_and_restart(world, 0).await;
         sleep(2 * TTL).await;
         let tenures = read_history(world).await;
-        assert!(tenures.len() == 1 && tenures[0].ended.as_deref() == Some("pause"), "{tenures:?}");
+        assert!(tenures.len() == 1 && tenures[0].ended == Some(Ending::Pause), "{tenures:?}");
     });
     assert_eq!(history.crash_restarts.len(), 1, "the note was gone before the kill");
     assert_churn(&history, 0);

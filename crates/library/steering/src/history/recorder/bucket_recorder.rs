@@ -7,7 +7,9 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 use quorate_redis::{MAX_NOTES, Note, Scope, Selection};
-use quorate_runtime::{ElectionEvent, ElectionEventKind, RunResult, SteeringHandle, Tenure, rfc3339};
+use quorate_runtime::{
+    ElectionEvent, ElectionEventKind, Ending, HistoryEntry, RunResult, SteeringHandle, WallTime,
+};
 
 use super::WRITE_DELAY;
 use super::churn_trackers::{ChurnTrackers, new_tenure};
@@ -15,7 +17,7 @@ use crate::churn::pods::PodStarts;
 use crate::history::bucket::Bucket;
 use crate::history::query::{READ_DELAY, read_other_buckets};
 use crate::history::retention::{removal_writes, repair_writes, take_excess};
-use crate::history::{StoredTenure, has_end, parse_tenures, with_inferred_ends};
+use crate::history::{StoredEntry, has_end, parse_tenures, with_inferred_ends};
 use crate::notes::election_of;
 use crate::notes::store::{NoteStore, Responses};
 
@@ -46,8 +48,8 @@ pub(super) struct BucketRecorder {
     /// The handles by election name. A process may have several candidates in one election.
     pub(super) elections: BTreeMap<String, Vec<SteeringHandle>>,
     /// The present leaderships of this process.
-    own_tenures: BTreeMap<(String, Term), Tenure>,
-    pub(super) unwritten: Vec<Tenure>,
+    own_tenures: BTreeMap<(String, Term), HistoryEntry>,
+    pub(super) unwritten: Vec<HistoryEntry>,
     /// The history notes of `elections`, kept to repair voters that lose them.
     known: Vec<Note>,
     /// The names of the `known` history entries that no voter had at the last repair.
@@ -113,9 +115,9 @@ impl BucketRecorder {
                 let Some(mut led) = self.own_tenures.remove(&(info.election.clone(), term)) else { return };
                 let end = handle.ended_term(term).map(|end| (end.to_us, Some(end.why), end.by, end.run));
                 let (to_us, why, by, run) =
-                    end.unwrap_or((wall_us, event.reason, None, RunResult::default()));
-                led.to = Some(rfc3339(to_us));
-                led.ended = why.map(str::to_owned);
+                    end.unwrap_or((wall_us, event.reason.map(Ending::from_word), None, RunResult::default()));
+                led.to = Some(WallTime::from_micros(to_us));
+                led.ended = why;
                 led.by = by;
                 led.exit_code = run.exit_code;
                 led.cut_off = run.cut_off.map(|how| how.word().to_owned());
@@ -158,7 +160,7 @@ impl BucketRecorder {
         self.reads_since_event = 0;
     }
 
-    fn queue(&mut self, tenure: Tenure) {
+    fn queue(&mut self, tenure: HistoryEntry) {
         self.unwritten.retain(|before| (before.term, &before.election) != (tenure.term, &tenure.election));
         // Bound the queue, because voters may refuse writes for ever. A voter keeps no more than `MAX_NOTES`
         // entries anyway.
@@ -179,7 +181,7 @@ impl BucketRecorder {
         }
 
         let mut elected = std::mem::take(&mut self.unwritten);
-        let written: Vec<_> = elected.iter().map(Tenure::note).collect();
+        let written: Vec<_> = elected.iter().map(HistoryEntry::note).collect();
         elected.retain(|tenure| tenure.to.is_none());
         let stored: BTreeSet<_> = responses.notes().map(|note| &note.name).collect();
         if bucket == Bucket::SingleElections {
@@ -191,7 +193,7 @@ impl BucketRecorder {
             all.filter(|note| election_of(note).is_some_and(|name| self.elections.contains_key(name))),
         );
         let surplus = take_excess(&mut history, latest, bucket.capacity());
-        self.known = history.iter().map(Tenure::note).collect();
+        self.known = history.iter().map(HistoryEntry::note).collect();
 
         let split = self.elections_to_look_up(&history);
         if !split.is_empty()
@@ -266,7 +268,7 @@ impl BucketRecorder {
 
     /// Writes the pending history entries, and returns the stored entries of each voter that responds.
     async fn exchange(&self, note_store: &NoteStore, bucket: Bucket, grace: Duration) -> Responses {
-        let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
+        let notes: Vec<_> = self.unwritten.iter().map(HistoryEntry::note).collect();
         let selection = if bucket == Bucket::SingleElections {
             let names = self.elections.keys().cloned().collect();
             Selection::Elections { names, latest: self.tenures_per_election(bucket) }
@@ -297,7 +299,7 @@ impl BucketRecorder {
 
         self.other_bucket_notes.retain(|note| !stored.contains(&note.name));
         // An entry by another leader proves that the election's older history has been copied to this bucket.
-        let own = self.own_tenures.values().map(Tenure::note).chain(written.iter().cloned());
+        let own = self.own_tenures.values().map(HistoryEntry::note).chain(written.iter().cloned());
         let own: BTreeSet<_> = own.map(|note| note.name).collect();
         for (_, election) in
             stored.iter().filter(|name| !own.contains(**name)).filter_map(|name| name.split_once(' '))
@@ -311,7 +313,7 @@ impl BucketRecorder {
             let ours = |note: &&Note| election_of(note).is_some_and(|name| self.elections.contains_key(name));
             let mut tenures = parse_tenures(one.iter().chain(other).filter(ours));
             take_excess(&mut tenures, self.tenures_per_election(bucket), bucket.capacity());
-            tenures.iter().map(Tenure::note).collect()
+            tenures.iter().map(HistoryEntry::note).collect()
         };
         let mut other_bucket_notes = latest_of(read, &self.other_bucket_notes);
         if bucket == Bucket::SingleElections {
@@ -326,7 +328,7 @@ impl BucketRecorder {
 
     /// The elections to look up in other buckets: new ones, recently changed ones that had history entries
     /// there, and those whose leader is missing from `history`.
-    fn elections_to_look_up(&self, history: &[Tenure]) -> BTreeSet<String> {
+    fn elections_to_look_up(&self, history: &[HistoryEntry]) -> BTreeSet<String> {
         let now = clock::now().at;
         let recorded: BTreeSet<_> = history.iter().map(|tenure| (&tenure.election, tenure.term)).collect();
         let had_notes: BTreeSet<_> = self.other_bucket_notes.iter().filter_map(election_of).collect();
@@ -340,8 +342,8 @@ impl BucketRecorder {
     }
 
     /// Sets the history in each election's status. Returns whether a leader's history entry is still missing.
-    fn publish_history(&self, history: Vec<Tenure>, elected: &[Tenure]) -> bool {
-        let mut by_election: BTreeMap<String, Vec<Tenure>> = BTreeMap::new();
+    fn publish_history(&self, history: Vec<HistoryEntry>, elected: &[HistoryEntry]) -> bool {
+        let mut by_election: BTreeMap<String, Vec<HistoryEntry>> = BTreeMap::new();
         for tenure in with_inferred_ends(history) {
             by_election.entry(tenure.election.clone()).or_default().push(tenure);
         }
@@ -364,10 +366,10 @@ impl BucketRecorder {
 }
 
 /// Whether `history` lacks the start of the current term, or the end of the previous one.
-fn is_history_incomplete(handle: &SteeringHandle, history: &[Tenure]) -> bool {
+fn is_history_incomplete(handle: &SteeringHandle, history: &[HistoryEntry]) -> bool {
     let leader = handle.leader(clock::now().at).map(|leader| leader.term);
     let open = history.last().filter(|last| last.to.is_none()).map(|last| last.term);
-    open != leader || history.iter().rev().nth(1).is_some_and(Tenure::is_expired)
+    open != leader || history.iter().rev().nth(1).is_some_and(HistoryEntry::is_expired)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_runtime::{Leader, SteeringHandle, Succession, Tenure, rfc3339};
+use quorate_runtime::{HistoryEntry, Leader, SteeringHandle, Succession, WallTime};
 
 use crate::churn::pods::PodStarts;
 use crate::churn::revision_in_pod_name;
@@ -61,7 +61,7 @@ impl ChurnTrackers {
         &mut self,
         elections: &BTreeMap<String, Vec<SteeringHandle>>,
         pods: &PodStarts,
-    ) -> Vec<Tenure> {
+    ) -> Vec<HistoryEntry> {
         let has_new_history = std::mem::take(&mut self.has_new_history);
         let mut amendments = Vec::new();
         if !std::mem::take(&mut self.has_new_pods) && !has_new_history {
@@ -73,7 +73,7 @@ impl ChurnTrackers {
             self.by_election.iter_mut().filter(|(_, tracker)| has_new_history || tracker.awaits_pod_starts())
         {
             let Some(handles @ [first, ..]) = elections.get(election).map(Vec::as_slice) else { continue };
-            let stored = first.with_history(<[Tenure]>::to_vec);
+            let stored = first.with_history(<[HistoryEntry]>::to_vec);
             tracker.count(&stored, pods);
             for handle in handles {
                 handle.set_changes(tracker.changes());
@@ -92,7 +92,7 @@ impl ChurnTrackers {
 
 /// Amends the history in a standby's status as the leader amends it at the voters. A standby would read that
 /// only after the next change of leader, and until then show a stop as undecided that its own metrics count.
-fn show_rollout_findings(tracker: &ChurnTracker, mut history: Vec<Tenure>, handles: &[SteeringHandle]) {
+fn show_rollout_findings(tracker: &ChurnTracker, mut history: Vec<HistoryEntry>, handles: &[SteeringHandle]) {
     let findings = tracker.with_new_findings(&history);
     if findings.is_empty() {
         return;
@@ -109,17 +109,16 @@ fn show_rollout_findings(tracker: &ChurnTracker, mut history: Vec<Tenure>, handl
 }
 
 /// The entry of a leadership that has just begun, as far as any candidate knows it.
-pub(super) fn new_tenure(handle: &SteeringHandle, leader: &Leader, from_us: u64) -> Tenure {
-    let mut tenure = Tenure::default();
-    tenure.election.clone_from(&handle.candidate_info().election);
-    tenure.identity = leader.identity.clone().unwrap_or_default();
-    tenure.cluster.clone_from(&leader.cluster);
-    tenure.term = leader.term;
-    tenure.from = rfc3339(from_us);
-    match handle.succession_of(leader.term) {
-        Some(Succession::Released) => tenure.after_release = true,
-        Some(Succession::Expired(term)) => tenure.expired_term = Some(term),
-        Some(Succession::Unknown) | None => {}
+pub(super) fn new_tenure(handle: &SteeringHandle, leader: &Leader, from_us: u64) -> HistoryEntry {
+    let succession = handle.succession_of(leader.term);
+    HistoryEntry {
+        election: handle.candidate_info().election.clone(),
+        identity: leader.identity.clone().unwrap_or_default(),
+        cluster: leader.cluster.clone(),
+        term: leader.term,
+        from: WallTime::from_micros(from_us),
+        after_release: matches!(succession, Some(Succession::Released)),
+        expired_term: if let Some(Succession::Expired(term)) = succession { Some(term) } else { None },
+        ..HistoryEntry::default()
     }
-    tenure
 }

@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use quorate_host::clock;
 use quorate_proto::VoterSet;
 use quorate_redis::{ScannedElections, SurveyedRecord, VoterErrorKind};
-use quorate_runtime::{HolderInfo, Tenure};
+use quorate_runtime::{Ending, HistoryEntry, HolderInfo};
 use quorate_steering::{BulkReader, CandidateStatus, ListedSet, OperatorRequests};
 
 use crate::client::AdminClient;
@@ -30,7 +30,7 @@ pub(super) struct Inventory {
     pub(super) candidates: BTreeMap<String, Vec<CandidateStatus>>,
     pub(super) sets: Vec<ListedSet>,
     pub(super) requests: OperatorRequests,
-    last_tenures: BTreeMap<String, Tenure>,
+    last_tenures: BTreeMap<String, HistoryEntry>,
     /// The elections that have a pause of their own.
     pub(super) paused: BTreeSet<String>,
     /// Whether the candidates, pauses and history could be read from a quorum of voters.
@@ -123,7 +123,7 @@ impl Inventory {
 
     /// Whether a pause has ended the last leadership, and is still in force.
     pub(super) fn ended_by_pause(&self, election: &str) -> bool {
-        self.last_tenures.get(election).is_some_and(|tenure| tenure.ended.as_deref() == Some("pause"))
+        self.last_tenures.get(election).is_some_and(|tenure| tenure.ended == Some(Ending::Pause))
             && self.requests.pause(election, clock::now().at).is_some()
     }
 

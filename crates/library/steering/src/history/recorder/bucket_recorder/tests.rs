@@ -3,14 +3,13 @@
 use quorate_runtime::{CandidateInfo, DriverHandle, ElectionReason};
 
 use super::*;
-use crate::tests::tenure;
 
 #[test]
 fn unwritten_history_queue_is_bounded() {
     let mut record = BucketRecorder::default();
     for term in 1..=150 {
-        record.queue(tenure! { term });
-        record.queue(tenure! { term, to: Some(String::new()) });
+        record.queue(HistoryEntry { term, ..HistoryEntry::default() });
+        record.queue(HistoryEntry { term, to: Some(WallTime::default()), ..HistoryEntry::default() });
     }
     assert_eq!((record.unwritten.len(), record.unwritten[0].term), (MAX_NOTES, 51));
 }
@@ -19,7 +18,7 @@ fn unwritten_history_queue_is_bounded() {
 fn new_events_do_not_postpone_history_write() {
     let due = Some(clock::now().at);
     let mut record = BucketRecorder { due, ..BucketRecorder::default() };
-    record.queue(Tenure::default());
+    record.queue(HistoryEntry::default());
     record.schedule_sync();
     assert_eq!(record.due, due);
 }
@@ -30,15 +29,14 @@ fn history_is_incomplete_until_last_two_leaders_write() {
     let handle = DriverHandle::new(CandidateInfo::example("orders", RETRY_INTERVAL), begun);
     handle.elected(begun, 7, begun.at.plus(RESYNC_INTERVAL), ElectionReason::Vacant);
     let handle = handle.for_steering();
-    let tenure = |term, ended: Option<&str>| {
-        tenure! {
-            term,
-            to: ended.map(|_| String::new()),
-            ended: ended.map(str::to_owned)
-        }
+    let tenure = |term, ended: Option<Ending>| HistoryEntry {
+        term,
+        to: ended.as_ref().map(|_| WallTime::default()),
+        ended,
+        ..HistoryEntry::default()
     };
-    let resigned = tenure(5, Some("resigned"));
-    let expired = tenure(5, Some("expired"));
+    let resigned = tenure(5, Some(Ending::Resigned));
+    let expired = tenure(5, Some(Ending::Expired));
     assert!(
         is_history_incomplete(&handle, &[])
             && is_history_incomplete(&handle, std::slice::from_ref(&resigned))
@@ -52,7 +50,9 @@ fn removing_election_drops_cached_history() {
     let handle = DriverHandle::new(CandidateInfo::example("orders", RETRY_INTERVAL), clock::now());
     let mut record = BucketRecorder::default();
     record.add(Bucket::SingleElections, handle.for_steering());
-    record.known = ["orders", "other"].map(|name| tenure! { election: name.to_owned() }.note()).into();
+    record.known = ["orders", "other"]
+        .map(|name| HistoryEntry { election: name.to_owned(), ..HistoryEntry::default() }.note())
+        .into();
     record.remove(&handle.for_steering());
     assert_eq!(record.known.iter().filter_map(election_of).collect::<Vec<_>>(), ["other"]);
 }

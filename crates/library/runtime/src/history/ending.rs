@@ -1,0 +1,142 @@
+//! Why a leadership ended: each reason with its stored word, its kind and its explanation.
+
+use quorate_proto::{EndReason, end_reason_str};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::{JobEnd, printable};
+
+/// What an [`Ending`] means for the alerts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EndingKind {
+    /// Quorate has arranged the change, or a job is done.
+    Planned,
+    /// An operator chose another leader.
+    Switchover,
+    /// The leader stopped cleanly, and cannot know whether a rollout stopped it.
+    CleanStop,
+    /// The lease was lost, or the work failed.
+    Fault,
+    /// The leader recorded no end. Only the next entry of the history shows whether it crashed.
+    Unrecorded,
+}
+
+macro_rules! endings {
+    ($($name:ident = $word:literal, $kind:ident, $explanation:literal;)*) => {
+        /// Why a leadership ended.
+        #[derive(Clone, Debug, PartialEq, Eq)]
+        pub enum Ending {
+            $(#[doc = $explanation] $name,)*
+            /// A word that a later version of Quorate has stored. It is shown, and stored again.
+            Unknown(String),
+        }
+
+        impl Ending {
+            /// All endings that this version knows.
+            pub const KNOWN: &[Self] = &[$(Self::$name,)*];
+
+            /// The ending that `word` stands for. The word is untrusted, and is made printable.
+            #[must_use]
+            pub fn from_word(word: &str) -> Self {
+                match word {
+                    $($word => Self::$name,)*
+                    _ => Self::Unknown(printable(word)),
+                }
+            }
+
+            /// The word at the voters, in JSON and in `quorate history`.
+            #[must_use]
+            pub fn word(&self) -> &str {
+                match self {
+                    $(Self::$name => $word,)*
+                    Self::Unknown(word) => word,
+                }
+            }
+
+            /// What the ending means for the alerts.
+            #[must_use]
+            pub fn kind(&self) -> EndingKind {
+                match self {
+                    $(Self::$name => EndingKind::$kind,)*
+                    // An upgrade must not raise alerts. If the word is a fault, the candidates of the later
+                    // version export it as one.
+                    Self::Unknown(_) => EndingKind::Planned,
+                }
+            }
+
+            /// What the word means, for operators.
+            #[must_use]
+            pub fn explanation(&self) -> Option<&'static str> {
+                match self {
+                    $(Self::$name => Some($explanation),)*
+                    Self::Unknown(_) => None,
+                }
+            }
+        }
+    };
+}
+
+endings! {
+    Shutdown = "shutdown", CleanStop, "the leader's process was stopped, or left the election";
+    Resigned = "resigned", CleanStop,
+        "the leader was asked to hand over, its work had ended, or it could not write its status file";
+    Pause = "pause", Planned, "`quorate pause` stopped the work";
+    Switchover = "switchover", Switchover, "`quorate switchover` chose another leader";
+    Failback = "failback", Planned, "a candidate with a higher priority came back, and took over";
+    Balance = "balance", Planned, "the election moved to a process that led fewer than its share";
+    Trial = "trial", Planned, "a new revision took over, to show that it works";
+    Completed = "completed", Planned, "the job exited with 0";
+    Interrupted = "interrupted", CleanStop, "the job was stopped before it had finished";
+    Failed = "failed", Fault, "the command, or its health check, probe, hook or promotion, failed";
+    Unready = "unready", Fault, "the work was not ready for too long";
+    Expired = "expired", Unrecorded,
+        "the leader recorded no end; usually it crashed or was cut off, and its lease ran out. \
+         The gap after it counts from its last renewal";
+    Lapsed = "lapsed", Fault,
+        "the leader stopped its work, because it or its client did not renew the lease in time";
+    Lost = "lost", Fault, "the voters refused a renewal: a majority had lost its data, or had another leader";
+    ClockDiverged = "clock_diverged", Fault,
+        "the leader stopped, because its clocks disagreed, as after a suspend or a clock step";
+    ClockStood = "clock_stood", Fault,
+        "the leader stopped, because its clocks had stood still, as in a paused virtual machine";
+}
+
+/// The history uses the words of the metrics and the log.
+impl From<EndReason> for Ending {
+    fn from(reason: EndReason) -> Self {
+        Self::from_word(end_reason_str(reason))
+    }
+}
+
+impl From<JobEnd> for Ending {
+    fn from(end: JobEnd) -> Self {
+        match end {
+            JobEnd::Completed => Self::Completed,
+            JobEnd::Failed => Self::Failed,
+            JobEnd::Interrupted => Self::Interrupted,
+        }
+    }
+}
+
+impl Serialize for Ending {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(self.word())
+    }
+}
+
+impl<'de> Deserialize<'de> for Ending {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        Ok(Self::from_word(&String::deserialize(from)?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_end_reason_of_election_is_known_ending() {
+        for reason in crate::END_REASONS {
+            assert!(Ending::KNOWN.contains(&reason.into()), "{reason:?}");
+        }
+    }
+}
