@@ -243,7 +243,7 @@ impl Election {
     /// Who leads, as far as this candidate has seen.
     #[must_use]
     pub fn leader(&self) -> Option<Leader> {
-        self.inner.handle.leader(clock::now().at)
+        self.inner.handle.view().leader(clock::now().at)
     }
 
     pub(super) fn downgrade(&self) -> Weak<SharedElection> {
@@ -278,7 +278,7 @@ impl Election {
     /// JSON.
     #[must_use]
     pub fn status(&self) -> Snapshot {
-        self.inner.handle.snapshot(clock::now())
+        self.inner.handle.view().snapshot(clock::now())
     }
 
     fn ended(&self) -> Error {
@@ -319,8 +319,9 @@ impl SharedElection {
         }
 
         let now = clock::now();
-        let wait = self.handle.wait();
-        let Snapshot { election: lock, leader, voter: voters, .. } = self.handle.snapshot(now);
+        let view = self.handle.view();
+        let wait = view.wait();
+        let Snapshot { election: lock, leader, voter: voters, .. } = view.snapshot(now);
         let retry_in = wait.as_ref().map(|wait| wait.left(now.at));
         let renewed_ago = wait.as_ref().and_then(|wait| wait.renewed_ago(now.at));
         let mut holder = leader.map(Box::new).or_else(|| wait?.holder);
@@ -330,7 +331,7 @@ impl SharedElection {
 
         let (responding, silent): (Vec<_>, Vec<_>) = voters.into_iter().partition(|voter| voter.reachable);
         let has_no_responses = responding.is_empty() && silent.iter().all(|voter| voter.error.is_none());
-        if let Some(pause) = self.handle.pause() {
+        if let Some(pause) = &view.steering.pause {
             return Error::Paused { election: lock, details: pause.details() }.into();
         }
 
@@ -338,22 +339,22 @@ impl SharedElection {
         let error = if has_no_responses && waited < self.try_acquire_timeout / TRY_LOCK_ROUND_TRIPS {
             // The caller's time limit was too short for any response.
             Error::Undecided { lock, waited }
-        } else if !self.handle.has_quorum() {
+        } else if !view.has_quorum() {
             let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| NO_RESPONSE_YET.to_owned());
             // If the failed voters alone prevent a quorum, do not report a voter whose response is still
             // pending.
             let not_failed = responding.iter().chain(silent.iter().filter(|voter| voter.error.is_none()));
             let names = not_failed.map(|voter| voter.name.as_str());
-            let needs_pending = self.handle.candidate_info().voters.is_quorum(names);
+            let needs_pending = view.info.voters.is_quorum(names);
             has_pending_voter = needs_pending && silent.iter().any(|voter| voter.error.is_none());
             let blamed = silent.into_iter().filter(|voter| needs_pending || voter.error.is_some());
             let missing = blamed.map(|voter| (voter.name.clone(), cause(voter))).collect();
             Error::VotersMissing { lock, missing }
-        } else if self.handle.leader(now.at).is_none() && self.handle.is_reserved(now.at) {
+        } else if !view.has_leader(now.at) && view.is_reserved(now.at) {
             Error::Reserved { lock }
-        } else if holder.is_some() || self.handle.is_taken() {
+        } else if holder.is_some() || view.is_taken() {
             Error::Locked { lock, holder }
-        } else if !self.handle.has_eligible_quorum() {
+        } else if !view.has_eligible_quorum() {
             Error::VotersStarted { lock }
         } else if self.control.progress().borrow().is_queued {
             Error::Locked { lock, holder: None }

@@ -28,14 +28,14 @@ impl Observer {
     /// Who leads, as far as the candidate has seen.
     #[must_use]
     pub fn leader(&self) -> Option<Leader> {
-        self.handle.leader(clock::now().at)
+        self.handle.view().leader(clock::now().at)
     }
 
     /// A snapshot of the candidate's view of the election and the voters, for display or serialisation as
     /// JSON.
     #[must_use]
     pub fn status(&self) -> Snapshot {
-        self.handle.snapshot(clock::now())
+        self.handle.view().snapshot(clock::now())
     }
 
     /// Returns a stream with the present state of the election, then every change, until the candidate has

@@ -37,6 +37,7 @@ mod shared_node;
 mod status;
 mod tick_offset;
 mod verify;
+mod view;
 mod voter_change;
 mod voter_health;
 mod waiting;
@@ -55,10 +56,7 @@ pub use candidate_info::CandidateInfo;
 pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecord};
 pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
 pub use gate_metrics::{PublisherErrorKind, PublisherName};
-pub use handle::{
-    CountedChange, DriverHandle, ElectionHandle, EndedTerm, EventSink, LeaderChange, OtherClusterCandidates,
-    SteeringHandle, WorkHandle,
-};
+pub use handle::{DriverHandle, ElectionHandle, EventSink, LeaderChange, SteeringHandle, WorkHandle};
 pub use history::{Ending, EndingKind, HistoryEntry, WallTime};
 pub use idle_polls::poll_voters;
 pub use interfaces::{BoxFuture, NoWork, ScopedVoter, Work};
@@ -79,6 +77,7 @@ pub use status::{
     VoterStatus,
 };
 pub use verify::{Verification, Verifier};
+pub use view::{CountedChange, ElectionView, EndedTerm, OtherClusterCandidates, SteeringState};
 pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
 pub use waiting::{Wait, seconds};
 

@@ -136,7 +136,7 @@ impl Rebalancer {
     pub(crate) fn is_failing(&mut self, entries: &SteeringEntries, now: Moment) -> bool {
         let last_check = std::mem::replace(&mut self.last_check, now);
         let is_healthy =
-            |entry: &SteeringEntry| entry.handle.holds(now) && !entry.handle.has_failed_work(now);
+            |entry: &SteeringEntry| entry.handle.holds(now) && !entry.handle.view().has_failed_work(now);
         let has_healthy_work = entries.iter().any(is_healthy);
         if std::mem::replace(&mut self.has_healthy_work, has_healthy_work) != has_healthy_work {
             self.backoff.record_running(now, has_healthy_work);
@@ -144,13 +144,14 @@ impl Rebalancer {
 
         let is_waiting = !self.backoff.may_begin(now);
         if has_healthy_work
-            || !is_waiting && !entries.iter().any(|entry| entry.handle.work().has_failed_since(last_check))
+            || !is_waiting
+                && !entries.iter().any(|entry| entry.handle.view().work.has_failed_since(last_check))
         {
             return false;
         }
 
         let is_healthy_elsewhere = |entry: &SteeringEntry| {
-            entry.handle.other_leader_observed_for(now) >= self.ttl / HEALTHY_AFTER_TTL_DIVISOR
+            entry.handle.view().other_leader_observed_for(now) >= self.ttl / HEALTHY_AFTER_TTL_DIVISOR
         };
         if !entries.iter().any(is_healthy_elsewhere) {
             self.backoff = Backoff::default();
@@ -215,7 +216,7 @@ impl Rebalancer {
             // intended successor keeps campaigning.
             let is_succeeding = entry.balance_action == BalanceAction::Campaign
                 && entry.leaderless_since.is_some_and(|since| now.observer_elapsed(since) < interval)
-                && !entry.handle.is_paused();
+                && !entry.handle.view().steering.is_paused();
             if !is_succeeding
                 && std::mem::replace(&mut entry.balance_action, balance_action) != balance_action
             {
@@ -239,10 +240,12 @@ fn observed_state(entry: &SteeringEntry, me: MemberId, now: Moment) -> ObservedL
     if entry.handle.holds(now) {
         return ObservedLeader::Led(me);
     }
-    match entry.handle.leading_member(now) {
-        Some(leader) => ObservedLeader::Led(leader),
+    let view = entry.handle.view();
+    let is_free = || !view.has_leader(now) && view.has_eligible_quorum();
+    match view.leading_member(now) {
+        Some((leader, _)) => ObservedLeader::Led(leader),
         // A paused election must not count as one that its assigned process has failed to take.
-        None if entry.handle.is_free(now) && !entry.handle.is_paused() => ObservedLeader::Free,
+        None if is_free() && !view.steering.is_paused() => ObservedLeader::Free,
         None => ObservedLeader::Unclear,
     }
 }

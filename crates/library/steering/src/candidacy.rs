@@ -302,8 +302,10 @@ impl Steering {
     }
 
     fn leads_after_expiry(&self, now: Moment) -> bool {
-        let succession = |handle: &SteeringHandle| handle.succession_of(handle.term(now)?);
-        self.entries.iter().any(|entry| matches!(succession(&entry.handle), Some(Succession::Expired(_))))
+        self.entries.iter().map(|entry| entry.handle.view()).any(|view| {
+            let succession = view.term(now).and_then(|term| view.steering.succession_of(term));
+            matches!(succession, Some(Succession::Expired(_)))
+        })
     }
 
     /// Updates the published work and revision, unless a switchover is pending. Returns whether they changed.

@@ -16,8 +16,9 @@ use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 use quorate_redis::check_election;
 use quorate_runtime::{
-    CandidateControl, CandidateInfo, CooldownCause, ElectionHandle, ElectionProgress, ElectionTask, Ending,
-    MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier, WorkEvent, WorkHandle, WorkState,
+    CandidateControl, CandidateInfo, CooldownCause, ElectionHandle, ElectionProgress, ElectionTask,
+    ElectionView, Ending, MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier, WorkEvent,
+    WorkHandle, WorkState,
 };
 use tokio::sync::watch;
 
@@ -63,14 +64,13 @@ impl ElectionEntry {
         self.roster.borrow().present(now).cloned().collect()
     }
 
-    /// The work state of the leader, whether local or remote; `None` if no leader reports one.
+    /// The work state of the leader in `view`, whether local or remote; `None` if no leader reports one.
     #[must_use]
-    pub fn leader_work(&self, now: Moment) -> Option<WorkState> {
-        if self.handle.holds(now) {
-            return self.handle.work_state(now);
+    pub fn leader_work(&self, view: &ElectionView, now: Moment) -> Option<WorkState> {
+        if view.holds(now) {
+            return view.work_state(now);
         }
-        let leader = self.handle.leader(now)?;
-        self.roster.borrow().work_state(&self.handle.candidate_info().election, &leader, now)
+        self.roster.borrow().work_state(self.name(), &view.leader(now)?, now)
     }
 
     /// Sets whether the status names the status file as the reason why this candidate has resigned.
@@ -362,7 +362,7 @@ impl Directory {
         self.has_resigned_all(now)
             || self.shared.is_unhealthy.load(Ordering::Relaxed)
             || WorkHandle::was_any_work_stuck()
-                && self.shared.entries.borrow().values().any(|entry| entry.handle.work().is_stuck())
+                && self.shared.entries.borrow().values().any(|entry| entry.handle.view().work.is_stuck())
     }
 }
 

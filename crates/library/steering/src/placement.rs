@@ -104,7 +104,7 @@ impl SteeringEntries {
             self.unlisted_preferred = UnlistedPreferredCandidates::default();
             return;
         }
-        let leaders = self.all.values().filter_map(|entry| entry.handle.last_renewal_by_member(now));
+        let leaders = self.all.values().filter_map(|entry| entry.handle.view().leading_member(now));
         let differed = self.unlisted_preferred.update(
             &roster.priorities(now),
             me.priority,

@@ -1,10 +1,10 @@
 //! A short status of each of many elections, without a full snapshot.
 
 use quorate_proto::{Now, Term, whole_ms};
-use quorate_runtime::{ElectionHandle, Leader, Phase, Role, VoterChangeStatus, WorkState, voter_change};
+use quorate_runtime::{ElectionView, Leader, Phase, Role, VoterChangeStatus, WorkState, voter_change};
 use serde::Serialize;
 
-use crate::directory::Directory;
+use crate::directory::{Directory, ElectionEntry};
 use crate::roster::note_name;
 
 /// The `/status` document of a candidate that takes part in several elections. Each election also has a more
@@ -62,11 +62,11 @@ pub struct LeaderKnowledge {
 impl LeaderKnowledge {
     /// What the candidate knows at `now`.
     #[must_use]
-    pub fn new(handle: &ElectionHandle, now: Now) -> Self {
+    pub fn new(view: &ElectionView, now: Now) -> Self {
         Self {
-            leader_unknown: handle.is_leader_unknown(now.at),
-            leader_id: handle.leader(now.at).and_then(|leader| leader.member()).map(note_name),
-            not_renewed_ms: handle.overdue_renewal(now.at).map(whole_ms),
+            leader_unknown: view.is_leader_unknown(now.at),
+            leader_id: view.leader(now.at).and_then(|leader| leader.member()).map(note_name),
+            not_renewed_ms: view.overdue_renewal(now.at).map(whole_ms),
         }
     }
 }
@@ -84,29 +84,26 @@ impl SetStatus {
             quorum: info.quorum(),
             voters: info.voters.list().active_voters().len(),
             voter_change: voter_change(&info.voters),
-            elections: directory
-                .all()
-                .iter()
-                .map(|entry| Summary::new(&entry.handle, now, entry.leader_work(now.at)))
-                .collect(),
+            elections: directory.all().iter().map(|entry| Summary::new(entry, now)).collect(),
         }
     }
 }
 
 impl Summary {
-    fn new(handle: &ElectionHandle, now: Now, work: Option<WorkState>) -> Self {
-        let term = handle.term(now.at);
+    fn new(entry: &ElectionEntry, now: Now) -> Self {
+        let view = &entry.handle.view();
+        let term = view.term(now.at);
         Self {
-            election: handle.candidate_info().election.clone(),
+            election: view.info.election.clone(),
             role: if term.is_some() { Role::Leader } else { Role::Standby },
-            phase: handle.phase(now.at),
+            phase: view.phase(now.at),
             term,
-            since: handle.role_since(),
-            validity_remaining_ms: whole_ms(handle.remaining(now.at)),
-            leader: handle.leader(now.at),
-            knowledge: LeaderKnowledge::new(handle, now),
-            reserved: handle.is_reserved(now.at),
-            work,
+            since: view.role_since(),
+            validity_remaining_ms: whole_ms(view.remaining(now.at)),
+            leader: view.leader(now.at),
+            knowledge: LeaderKnowledge::new(view, now),
+            reserved: view.is_reserved(now.at),
+            work: entry.leader_work(view, now.at),
         }
     }
 }

@@ -36,7 +36,7 @@ pub(crate) fn let_standby_give_up(joined: &JoinedElection) {
     tokio::spawn(async move {
         let info = handle.candidate_info();
         loop {
-            let leader = handle.leader(clock::now().at).and_then(|leader| leader.identity);
+            let leader = handle.view().leader(clock::now().at).and_then(|leader| leader.identity);
             if leader.is_some_and(|identity| identity != info.identity) {
                 resigner.resign(Cooldown::Indefinite);
             }

@@ -52,7 +52,8 @@ impl StopSender {
 
     /// Sends the `Stop` assignment and returns true, unless the program has ended the leadership by itself.
     pub(super) fn report(&self, reason: EndReason) -> bool {
-        let must_report = reason != EndReason::Resigned || self.inner.handle.is_handed_over(self.term);
+        let must_report =
+            reason != EndReason::Resigned || self.inner.handle.view().steering.is_handed_over(self.term);
         if must_report {
             self.send(reason);
         }

@@ -24,7 +24,7 @@ impl<W: Work> Driver<W> {
             Action::SendRequest {
                 request: VoterRequest { operation: Operation::Confirm { .. } | Operation::Grant { .. }, .. },
                 ..
-            } if self.reporter.handle.work().is_stuck() => {}
+            } if self.reporter.handle.view().work.is_stuck() => {}
             Action::SendRequest { id, voter, ref request } => {
                 if matches!(request.operation, Operation::Observe { .. }) {
                     self.poll_duty.record_poll();

@@ -294,7 +294,7 @@ fn explain_loss(reason: EndReason, reporter: &Reporter) -> (String, &'static str
     let failing = reporter.voters.failing().join(", ");
 
     let (cause, next) = match reason {
-        EndReason::Lapsed if reporter.handle.work().is_stuck() => {
+        EndReason::Lapsed if reporter.handle.view().work.is_stuck() => {
             ("the lease was not renewed, because the work does not stop", "another candidate may lead now")
         }
         EndReason::Lapsed if failing.is_empty() => (

@@ -93,18 +93,19 @@ impl LockQueueing {
         match interest {
             LeaseInterest::Holds | LeaseInterest::None => queue_client.leave(),
             LeaseInterest::Wants if queue_client.is_waiting_for_turn() => {
-                let term = if reporter.handle.is_taken() {
+                let term = if reporter.handle.view().is_taken() {
                     None
                 } else {
                     core.observations().map(|observed| observed.term).max()
                 };
-                queue_client.record_other_holder(reporter.handle.is_taken() && !core.has_notified_release());
+                queue_client
+                    .record_other_holder(reporter.handle.view().is_taken() && !core.has_notified_release());
                 // Wait 1.5 poll intervals, so that a second poll confirms that the lease is free.
                 queue_client.record_free(term, core.settings().timing.standby_interval * 3 / 2);
                 None
             }
             LeaseInterest::Wants
-                if !reporter.is_try_lock() && !core.is_electing() && reporter.handle.is_taken() =>
+                if !reporter.is_try_lock() && !core.is_electing() && reporter.handle.view().is_taken() =>
             {
                 queue_client.wait()
             }

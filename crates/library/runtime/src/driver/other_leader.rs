@@ -86,7 +86,7 @@ pub(super) fn report(
     };
 
     let election = reporter.election();
-    let until = || reporter.handle.leased_until(now);
+    let until = || reporter.handle.view().leased_until(now);
     match change {
         LeaderChange::None => {}
         LeaderChange::To(leader) => tracing::info!(target: ACTIONS_TARGET, %election, term = leader.term,
@@ -97,7 +97,7 @@ pub(super) fn report(
     // For a lock with a waiting caller, `WaitReport` already warns about a holder that stops renewing.
     if !core.settings().policy.has_waiting_caller()
         && ballot.is_some_and(|ballot| predecessor.should_log_silence(ballot, now.at))
-        && let Some(leader) = reporter.handle.leader(now.at)
+        && let Some(leader) = reporter.handle.view().leader(now.at)
     {
         let name = leader.identity.as_deref().unwrap_or("unknown");
         tracing::info!(target: ACTIONS_TARGET, %election, term = leader.term, leader = name, until = until(),

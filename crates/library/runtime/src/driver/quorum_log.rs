@@ -39,7 +39,7 @@ impl QuorumLog {
                 tracing::info!(%election, quorum, voters, "a quorum of voters answers");
             }
             false if reporter.voters.is_first(("quorum", "missing"), now.at) => {
-                let reason = reporter.handle.new_voters_problem();
+                let reason = reporter.handle.view().new_voters_problem();
                 tracing::warn!(%election, quorum, voters, reason, hint = cpu::throttling(),
                     "fewer than a quorum of voters answer");
             }

@@ -132,7 +132,7 @@ impl<W: Work> Driver<W> {
         }
         let has_waiting_caller = self.core.settings().policy.has_waiting_caller();
         let obstacles = Obstacles {
-            is_taken: !is_leading && self.reporter.handle.is_taken(),
+            is_taken: !is_leading && self.reporter.handle.view().is_taken(),
             is_queued: self.queueing.has_queued_behind_others(),
             try_lock_cannot_succeed: wait_estimate
                 .is_some_and(|wait_estimate| try_lock_cannot_succeed(&wait_estimate, self.timing())),
@@ -151,7 +151,7 @@ impl<W: Work> Driver<W> {
 
         if self.leadership.is_leading() || self.leadership.delays_release(&self.core) {
             // Once the leadership has ended, the task ends even if stopping the work or its cleanup is stuck.
-            return !self.leadership.is_leading() && self.reporter.handle.work().is_stuck();
+            return !self.leadership.is_leading() && self.reporter.handle.view().work.is_stuck();
         }
 
         if self.in_flight.open(OperationKind::Release) > 0 {

@@ -61,7 +61,7 @@ impl WaitReport {
 
         // While there is a leader, a recently started voter may be the last to become eligible, but that
         // voter delays no election.
-        let is_young = !wait_estimate.is_held && !reporter.handle.has_leader(now);
+        let is_young = !wait_estimate.is_held && !reporter.handle.view().has_leader(now);
         let is_change = !std::mem::replace(&mut self.logged_recently_started_voters, is_young) && is_young;
 
         let election = reporter.election();
@@ -79,7 +79,7 @@ impl WaitReport {
             });
         } else if reporter.is_library_lock()
             && wait_estimate.blocked_voter.is_none()
-            && reporter.handle.is_reserved(now)
+            && reporter.handle.view().is_reserved(now)
             && !std::mem::replace(&mut self.logged_reservation, true)
         {
             reporter.log_rate_limited(("wait", "reserved"), now, || {
@@ -117,8 +117,8 @@ pub(super) fn try_lock_cannot_succeed(wait_estimate: &WaitEstimate, timing: &Tim
 }
 
 fn wait(now: Moment, wait_estimate: &WaitEstimate, core: &Candidate, reporter: &Reporter) -> Wait {
-    let is_unnamed =
-        try_lock_cannot_succeed(wait_estimate, &core.settings().timing) && !reporter.handle.has_leader(now);
+    let is_unnamed = try_lock_cannot_succeed(wait_estimate, &core.settings().timing)
+        && !reporter.handle.view().has_leader(now);
     let blocked_voter = if is_unnamed { wait_estimate.blocked_voter } else { None };
     Wait {
         ends: now.plus(wait_estimate.wait),

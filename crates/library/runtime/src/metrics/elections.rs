@@ -4,6 +4,7 @@
 //! series per election. The series of an election that leaves the set are removed.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use prometheus::{Gauge, GaugeVec};
@@ -13,7 +14,7 @@ use quorate_redis::without_slot;
 use super::churn;
 use super::families::Families;
 use super::series::{MetricResult, bool_value};
-use crate::{CandidateInfo, ElectionHandle, Phase};
+use crate::{CandidateInfo, ElectionView, Phase};
 
 pub(super) struct ElectionSeries {
     /// The name of the set, or of the single election.
@@ -75,24 +76,24 @@ impl ElectionSeries {
     pub(super) fn update_gauges(
         &mut self,
         families: &Families,
-        elections: &[ElectionHandle],
+        elections: &[Arc<ElectionView>],
         now: Now,
     ) -> MetricResult<()> {
         let is_named = elections.len() <= self.max_elections_with_own_series;
         churn::update_gauges(families, &self.name, elections, is_named, now)?;
 
         let mut before = std::mem::take(&mut self.last_scrape);
-        let led = elections.iter().filter(|handle| handle.holds(now.at)).count();
+        let led = elections.iter().filter(|view| view.holds(now.at)).count();
         // `exec --limit` is an upper bound, so a process that holds a slot does not count free slots as
         // leaderless.
-        let has_slot = led > 0 && elections.iter().any(is_extra_slot);
+        let has_slot = led > 0 && elections.iter().any(|view| is_extra_slot(view));
 
         let mut leaderless = 0;
         let mut highest_term = None;
         let mut longest_leaderless = Duration::ZERO;
 
-        for handle in elections {
-            let name = &handle.candidate_info().election;
+        for view in elections {
+            let name = &view.info.election;
             let mut last_scrape = before.remove(name).unwrap_or_default();
             if is_named && last_scrape.per_election.is_none() {
                 last_scrape.per_election = Some(PerElectionSeries::new(families, name)?);
@@ -100,10 +101,10 @@ impl ElectionSeries {
                 PerElectionSeries::remove(families, name);
             }
 
-            let term = handle.leader(now.at).map(|leader| leader.term);
+            let term = view.leader(now.at).map(|leader| leader.term);
             highest_term = highest_term.max(term);
-            let is_led = term.is_some() || handle.sees_renewals(now.at) || handle.is_reserved(now.at);
-            let is_leaderless = !is_led && handle.pause().is_none() && !has_slot;
+            let is_led = term.is_some() || view.sees_renewals(now.at) || view.is_reserved(now.at);
+            let is_leaderless = !is_led && !view.steering.is_paused() && !has_slot;
             last_scrape.leaderless_since =
                 is_leaderless.then(|| last_scrape.leaderless_since.unwrap_or(now.at));
             if let Some(since) = last_scrape.leaderless_since {
@@ -112,7 +113,7 @@ impl ElectionSeries {
             }
 
             if let Some(per_election) = &last_scrape.per_election {
-                per_election.update_gauges(handle, term, now.at);
+                per_election.update_gauges(view, term, now.at);
                 per_election.observed_leader.set(bool_value(is_led));
             }
             self.last_scrape.insert(name.clone(), last_scrape);
@@ -125,15 +126,15 @@ impl ElectionSeries {
         self.size.set(count(elections.len()));
         self.led.set(count(led));
         self.highest_term.set(term_value(highest_term));
-        self.able.set(count(elections.iter().filter(|handle| can_lead(handle, now.at)).count()));
+        self.able.set(count(elections.iter().filter(|view| can_lead(view, now.at)).count()));
 
         // An agent may also have elections that only its own cluster takes part in.
-        let elsewhere = elections.iter().map(ElectionHandle::other_clusters);
+        let elsewhere = elections.iter().map(|view| view.steering.other_clusters);
         let elsewhere = elsewhere.max_by_key(|count| (count.able, count.unable)).unwrap_or_default();
         self.able_elsewhere.set(elsewhere.able.into());
         self.unable_elsewhere.set(elsewhere.unable.into());
 
-        self.reserved.set(count(elections.iter().filter(|handle| handle.is_reserved(now.at)).count()));
+        self.reserved.set(count(elections.iter().filter(|view| view.is_reserved(now.at)).count()));
         self.leaderless.set(count(leaderless));
         self.leaderless_time.set(longest_leaderless.as_secs_f64());
         Ok(())
@@ -165,12 +166,11 @@ impl PerElectionSeries {
         [is_leader, master_status, leader_tenure, term, observed_leader]
     }
 
-    fn update_gauges(&self, handle: &ElectionHandle, term: Option<u64>, now: Moment) {
-        let claim = handle.claim().filter(|claim| claim.holds(now));
+    fn update_gauges(&self, view: &ElectionView, term: Option<u64>, now: Moment) {
+        let claim = view.valid_claim(now);
         self.is_leader.set(bool_value(claim.is_some()));
         self.master_status.set(bool_value(claim.is_some()));
-        self.leader_tenure
-            .set(claim.as_ref().map_or(0.0, |claim| now.leader_elapsed(claim.since).as_secs_f64()));
+        self.leader_tenure.set(claim.map_or(0.0, |claim| now.leader_elapsed(claim.since).as_secs_f64()));
         self.term.set(term_value(term));
     }
 }
@@ -180,17 +180,16 @@ fn term_value(term: Option<u64>) -> f64 {
     term.map_or(0.0, |term| term as f64)
 }
 
-fn is_extra_slot(handle: &ElectionHandle) -> bool {
-    let name = handle.candidate_info().election.as_str();
+fn is_extra_slot(view: &ElectionView) -> bool {
+    let name = view.info.election.as_str();
     without_slot(name) != name
 }
 
 /// Whether the candidate leads or could take over. A pause is ignored, because it is not a fault of the
 /// candidate.
-fn can_lead(handle: &ElectionHandle, now: Moment) -> bool {
-    let is_campaigning = handle.phase(now) != Phase::Resigned && !handle.has_failed_work(now);
-    handle.holds(now)
-        || is_campaigning && handle.is_able() && handle.has_quorum() && handle.inert_reason().is_none()
+fn can_lead(view: &ElectionView, now: Moment) -> bool {
+    let is_campaigning = view.phase(now) != Phase::Resigned && !view.has_failed_work(now);
+    view.holds(now) || is_campaigning && view.is_able() && view.has_quorum() && view.inert_reason().is_none()
 }
 
 pub(super) fn count(number: usize) -> f64 {

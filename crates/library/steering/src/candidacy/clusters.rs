@@ -93,7 +93,7 @@ fn is_led_elsewhere(
     if handle.holds(now) {
         return Some(false);
     }
-    let leader = handle.leader(now)?;
+    let leader = handle.view().leader(now)?;
     let info = handle.candidate_info();
     // Prefer the names of the clusters, because pods of a StatefulSet have the same identities in each.
     if let Some((ours, theirs)) = info.cluster.as_ref().zip(leader.cluster.as_ref()) {
@@ -111,7 +111,7 @@ fn is_led_elsewhere(
 
 fn has_spare_voter(entries: &SteeringEntries) -> bool {
     entries.iter().any(|entry| {
-        let (responding, _) = entry.handle.voters_responding();
+        let (responding, _) = entry.handle.view().voters_responding();
         responding > entry.handle.candidate_info().quorum()
     })
 }

@@ -122,15 +122,19 @@ impl LocalCandidate {
         now: Moment,
     ) -> bool {
         let only = if entries.len() == 1 { entries.iter().next() } else { None };
+        let only = only.map(|entry| (entry.handle.view(), &entry.control));
+        let only = only.as_ref();
         let is_past_startup = now.observer_elapsed(self.started_at) >= STARTUP_GRACE_PERIOD;
         let unable = (self.is_withdrawn.then_some(Obstacle::Ending))
-            .or_else(|| only.and_then(|entry| Obstacle::in_election(entry, is_past_startup, now)))
+            .or_else(|| {
+                only.and_then(|(view, control)| Obstacle::in_election(view, control, is_past_startup, now))
+            })
             .or_else(|| declines_share_of_elections.then_some(Obstacle::WithdrawnFromSet))
             .or_else(|| is_failing.then_some(Obstacle::WorkFailed))
             // Checking the first election is enough, because all elections have the same voters.
             .or_else(|| self.global_obstacle(&entries.iter().next()?.handle, is_past_startup));
 
-        self.candidate.leads = only.map(|entry| entry.handle.holds(now));
+        self.candidate.leads = only.map(|(view, _)| view.holds(now));
         // A leader's published status outlives a crash. If it said `wants_back`, the crashed leader would get
         // the lease back.
         let is_ready = unable.is_none() && self.candidate.leads != Some(true);
@@ -141,8 +145,7 @@ impl LocalCandidate {
         self.wants_share_of_elections = !(self.is_withdrawn || declines_share_of_elections || is_failing);
 
         // Publish the exit code here, because the history gets it only when the term has ended.
-        let exit_code =
-            only.and_then(|entry| entry.handle.work().run_result(entry.handle.term(now)?).exit_code);
+        let exit_code = only.and_then(|(view, _)| view.work.run_result(view.term(now)?).exit_code);
         self.candidate.is_handing_over =
             unable == Some(Obstacle::HandingOver) && matches!(exit_code, None | Some(0));
         let unable = unable.map(Obstacle::message).map(|why| match exit_code {
@@ -162,7 +165,7 @@ impl LocalCandidate {
     pub(crate) fn refresh_backoffs(&mut self, entries: &SteeringEntries, now: Moment) {
         let waiting = entries.iter().filter(|entry| {
             matches!(
-                Obstacle::in_election(entry, true, now),
+                Obstacle::in_election(&entry.handle.view(), &entry.control, true, now),
                 Some(Obstacle::WorkFailed | Obstacle::CommandEnded)
             )
         });
@@ -173,7 +176,7 @@ impl LocalCandidate {
 
     /// The obstacle that applies to all elections: a quorum of voters is unreachable or too slow.
     fn global_obstacle(&mut self, handle: &SteeringHandle, is_past_startup: bool) -> Option<Obstacle> {
-        let Some(round_trip) = handle.quorum_round_trip() else {
+        let Some(round_trip) = handle.view().quorum_round_trip() else {
             return is_past_startup.then_some(Obstacle::NoQuorum);
         };
         let (counted, far) = self.slow_polls;

@@ -1,9 +1,7 @@
 //! Why a candidate could not lead now.
 
 use quorate_proto::Moment;
-use quorate_runtime::{CooldownCause, InertReason, Phase};
-
-use crate::placement::SteeringEntry;
+use quorate_runtime::{CandidateControl, CooldownCause, ElectionView, InertReason, Phase};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Obstacle {
@@ -25,19 +23,20 @@ pub(super) enum Obstacle {
 impl Obstacle {
     /// Why the candidate could not lead this election.
     pub(super) fn in_election(
-        SteeringEntry { handle, control, .. }: &SteeringEntry,
+        view: &ElectionView,
+        control: &CandidateControl,
         is_past_startup: bool,
         now: Moment,
     ) -> Option<Self> {
-        if let Some(reason) = handle.inert_reason() {
+        if let Some(reason) = view.inert_reason() {
             return Some(Self::Inert(reason));
         }
-        let work = handle.work();
-        match handle.phase(now) {
-            _ if handle.has_failed_work(now) => Some(Self::WorkFailed),
+        let work = &view.work;
+        match view.phase(now) {
+            _ if view.has_failed_work(now) => Some(Self::WorkFailed),
             _ if work.is_preparing() => Some(Self::Preparing),
             _ if work.is_worker_unhealthy() => Some(Self::WorkerUnhealthy),
-            _ if handle.is_ending() => Some(Self::Ending),
+            _ if view.is_ending => Some(Self::Ending),
             // Reported before the lease is released, so that no candidate defers to this one.
             Phase::Stopping => Some(Self::HandingOver),
             _ if !control.is_campaigning() => {
@@ -46,7 +45,7 @@ impl Obstacle {
             // The next campaign has begun, and the election's task has yet to follow.
             Phase::Resigned if control.repeats_campaigns() && work.cooldown_cause().is_none() => None,
             Phase::Resigned if work.has_status_file_lapsed() => Some(Self::StatusFileLapsed),
-            Phase::Resigned => Some(match handle.work().cooldown_cause() {
+            Phase::Resigned => Some(match work.cooldown_cause() {
                 Some(CooldownCause::WorkFailed) => Self::WorkFailed,
                 Some(CooldownCause::CommandEnded) => Self::CommandEnded,
                 Some(CooldownCause::Request(_)) | None => Self::Resigned,

@@ -169,10 +169,10 @@ impl WorkSteering {
             return false;
         }
         let Some(entry) = entries.iter().next() else { return false };
-        let leader = if entry.handle.holds(now) { None } else { entry.handle.leader(now) };
+        let view = entry.handle.view();
+        let leader = if view.holds(now) { None } else { view.leader(now) };
         let state = leader.and_then(|leader| roster.work_state(election(entry), &leader, now));
-        let awaits =
-            entry.handle.other_leader_observed_for(now) < interval && state == Some(WorkState::Starting);
+        let awaits = view.other_leader_observed_for(now) < interval && state == Some(WorkState::Starting);
         if std::mem::replace(&mut self.awaits_leader, awaits) != awaits {
             tracing::debug!(election = %election(entry), leader_work = state.map(WorkState::word), awaits,
                 "steering: a standby reads the notes more often while the work of a new leader starts");
@@ -308,28 +308,29 @@ fn election(entry: &SteeringEntry) -> &str {
 }
 
 fn own_work(entry: &SteeringEntry, has_switchover: bool, now: Moment) -> Option<OwnWork<'_>> {
-    let claim = entry.handle.claim().filter(|claim| claim.holds(now))?;
-    let (state, state_for) = entry.handle.work_state_and_duration(now).unzip();
+    let view = entry.handle.view();
+    let claim = view.valid_claim(now)?;
+    let (state, state_for) = view.work_state_and_duration(now).unzip();
     Some(OwnWork {
         election: election(entry),
         term: claim.term,
         led_for: now.observer_elapsed(claim.since),
         state,
         state_for: state_for.unwrap_or_default(),
-        ready_after: entry.handle.work().ready_at(claim.term).map(|at| at.observer_elapsed(claim.since)),
+        ready_after: view.work.ready_at(claim.term).map(|at| at.observer_elapsed(claim.since)),
         is_switchover_target: entry.is_switchover_target(now),
         has_switchover,
     })
 }
 
 fn other_election(entry: &SteeringEntry, has_switchover: bool, now: Moment) -> OtherElection<'_> {
-    let handle = &entry.handle;
+    let view = entry.handle.view();
     OtherElection {
         election: election(entry),
-        leader: handle.leader(now),
-        led_for: handle.other_leader_observed_for(now),
-        is_leader_late: handle.is_other_leader_late(),
-        is_paused_or_inert: handle.is_paused() || handle.inert_reason().is_some(),
+        leader: view.leader(now),
+        led_for: view.other_leader_observed_for(now),
+        is_leader_late: view.is_other_leader_late(),
+        is_paused_or_inert: view.steering.is_paused() || view.inert_reason().is_some(),
         has_switchover,
     }
 }

@@ -113,8 +113,9 @@ impl Decision<'_> {
         let ttl = entry.handle.candidate_info().ttl;
         let leads = handle.term(now);
         if switchover.is_some() {
-            let seen = handle.leader(now).map(|leader| leader.term);
-            entry.seen_terms.record(seen, handle.is_other_leader_expiring(now), ttl, now);
+            let view = handle.view();
+            let seen = view.leader(now).map(|leader| leader.term);
+            entry.seen_terms.record(seen, view.is_other_leader_expiring(now), ttl, now);
         }
 
         // Ignore a switchover once a later term has had a leader, which may have crashed before withdrawing
@@ -131,7 +132,7 @@ impl Decision<'_> {
                 || entry.seen_terms.last_abandoned != Some(request.term)
         });
 
-        let follows_own_crash = handle.follows_own_crash();
+        let follows_own_crash = handle.view().steering.follows_own_crash();
         self.pending_actions.decision_may_change |= follows_own_crash;
         let placement = decide_placement(&PlacementInputs {
             ttl,
@@ -160,7 +161,7 @@ impl Decision<'_> {
             entry.control.defer(defer);
         }
         entry.defers = !defer.is_zero() && defer != Duration::MAX;
-        self.pending_actions.awaits_successor_status |= entry.defers && handle.leader(now).is_none();
+        self.pending_actions.awaits_successor_status |= entry.defers && !handle.view().has_leader(now);
 
         let shown = pause.map(|(pause, _)| pause);
         if handle.set_pause(shown) {

@@ -83,7 +83,11 @@ impl SteeringEntry {
     pub(super) fn update_reservation(&mut self, contenders: &Contenders<'_>, now: Moment) {
         self.reserved_since.take_if(|since| {
             now.observer_elapsed(*since) >= NEW_ELECTION_RESERVATION
-                || self.handle.leading_member(now).is_some_and(|leader| contenders.is_preferred(leader))
+                || self
+                    .handle
+                    .view()
+                    .leading_member(now)
+                    .is_some_and(|(leader, _)| contenders.is_preferred(leader))
         });
     }
 

@@ -18,6 +18,6 @@ impl Handover {
     /// seen, but at most for a TTL, so that hung work blocks no other handover.
     pub(crate) fn is_under_way(self, handle: &SteeringHandle, now: Moment) -> bool {
         now.observer_elapsed(self.began) < handle.candidate_info().ttl
-            && handle.leader(now).is_none_or(|leader| leader.term <= self.term)
+            && handle.view().leader(now).is_none_or(|leader| leader.term <= self.term)
     }
 }

@@ -5,7 +5,7 @@
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use quorate_host::{clock, task};
-use quorate_runtime::ElectionHandle;
+use quorate_runtime::{ElectionHandle, ElectionView};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
@@ -85,7 +85,8 @@ impl SwitchoverQueue {
         request: SwitchoverRequest,
     ) -> Result<SwitchoverPlan, SwitchoverError> {
         let now = clock::now().at;
-        if election.is_reserved(now) && election.leader(now).is_none() {
+        let is_reserved = |view: &ElectionView| view.is_reserved(now) && !view.has_leader(now);
+        if is_reserved(&election.view()) {
             return Err(SwitchoverError::Reserved);
         }
         let (response, completed) = oneshot::channel();
@@ -113,8 +114,8 @@ async fn process_requests(mut requests: SwitchoverRequests) {
     while let Some(Queued { election, request, roster_store, mut response }) = requests.0.recv().await {
         let Some(roster_store) = roster_store else { continue };
         let info = election.candidate_info();
-        let leader = election.leader(clock::now().at);
-        let read_leader = async { election.leader(clock::now().at) };
+        let leader = election.view().leader(clock::now().at);
+        let read_leader = async { election.view().leader(clock::now().at) };
         let prepared = tokio::select! {
             biased;
             // Skip the switchover: the client is gone, and may assume that the request failed.

@@ -42,7 +42,7 @@ impl LeaderFixture {
     }
 
     fn handed_over(&self) -> impl Iterator<Item = &DriverHandle> {
-        self.handles.iter().filter(|handle| handle.is_handed_over(TERM))
+        self.handles.iter().filter(|handle| handle.view().steering.is_handed_over(TERM))
     }
 
     /// Decides so long after the election, and returns how many handovers have begun in all.

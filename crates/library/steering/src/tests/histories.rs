@@ -33,7 +33,7 @@ fn standby(note_store: NoteStore, bucket: Bucket) -> (SteeringHandle, Recorder) 
 }
 
 fn shows_tenure(handle: &SteeringHandle) -> bool {
-    handle.snapshot(clock::now()).history.iter().map(|tenure| tenure.term).eq([TERM])
+    handle.view().snapshot(clock::now()).history.iter().map(|tenure| tenure.term).eq([TERM])
 }
 
 #[tokio::test]

@@ -57,7 +57,7 @@ fn new_candidate_obeys_pause_despite_unreadable_roster() {
         let joined = join(&node);
         let handle = joined.task.steering_handle();
         tokio::spawn(joined.run(NoWork, CancellationToken::new()));
-        eventually("it has decided", || handle.is_paused() || handle.claim().is_some()).await;
+        eventually("it has decided", || handle.view().steering.is_paused() || handle.claim().is_some()).await;
         assert!(handle.claim().is_none(), "it leads in a pause");
         assert!(servers.servers.iter().all(|server| record(server).is_none()));
     });
@@ -77,12 +77,15 @@ async fn unreadable_roster_does_not_shorten_pause_propagation() {
     // Its roster shows no other candidate, but one may have joined since.
     corrupt_roster(&servers);
     publish_pause(&node).await;
-    eventually("it knows of the pause", || handle.is_paused()).await;
+    eventually("it knows of the pause", || handle.view().steering.is_paused()).await;
     // A read takes two scripts. The shortest propagation is over after two reads, and the full one after a
     // hundred.
     let enough = script_call_count(&servers) + 16;
-    eventually("it reads on", || script_call_count(&servers) >= enough || handle.is_handed_over(TERM)).await;
-    assert!(!handle.is_handed_over(TERM));
+    eventually("it reads on", || {
+        script_call_count(&servers) >= enough || handle.view().steering.is_handed_over(TERM)
+    })
+    .await;
+    assert!(!handle.view().steering.is_handed_over(TERM));
 }
 
 /// A leader and other candidates, without voters. Times count from the election, in shortest propagations.
@@ -150,7 +153,7 @@ impl LeaderFixture {
         };
 
         self.entries.decide(&inputs, &mut ChangeLog::default());
-        self.handle.is_handed_over(TERM)
+        self.handle.view().steering.is_handed_over(TERM)
     }
 }
 
@@ -210,5 +213,5 @@ fn leader_keeps_working_if_pause_is_nearly_over() {
     leader.learn(pause(leader.elected));
     let length = u32::try_from(TTL.as_millis() / MIN_PROPAGATION.as_millis()).unwrap();
     assert!(!leader.hands_over(0, 1));
-    assert!(!leader.hands_over(length - 1, 2) && leader.handle.is_paused());
+    assert!(!leader.hands_over(length - 1, 2) && leader.handle.view().steering.is_paused());
 }

@@ -8,8 +8,8 @@ use quorate_host::clock;
 use quorate_proto::{Now, Term, whole_ms};
 use quorate_redis::object_name;
 use quorate_runtime::{
-    CandidateControl, ElectionHandle, HELD_ON_FORMER_SERVER, InertReason, Phase, Snapshot, VoterStanding,
-    VoterStatus, Wait,
+    CandidateControl, ElectionHandle, ElectionView, HELD_ON_FORMER_SERVER, InertReason, Phase, Snapshot,
+    VoterStanding, VoterStatus, Wait,
 };
 use quorate_steering::Node;
 use quorate_supervisor::gate::runner::{Acquire, NotElectedReason, OuterLeases};
@@ -80,9 +80,9 @@ pub async fn wait_for_acquire_failure(
             }
             // A candidate that has just reached the front of the lock's queue has no wait estimate until its
             // next poll returns. Allow a moment for that poll.
-            let waits: Vec<_> = slots.iter().map(ElectionHandle::wait).collect();
+            let waits: Vec<_> = slots.iter().map(|handle| handle.view().wait()).collect();
             let is_polling = zip(&slots, &waits)
-                .any(|(handle, wait)| wait.is_none() && handle.leader(clock::now().at).is_some());
+                .any(|(handle, wait)| wait.is_none() && handle.view().leader(clock::now().at).is_some());
             if !is_polling || waited().saturating_sub(limit) > RETRY_ESTIMATE_TIMEOUT {
                 break waits;
             }
@@ -132,7 +132,7 @@ async fn wait_until_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) {
 fn are_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) -> bool {
     slots.iter().all(|handle| {
         let label = object_name(&handle.candidate_info().election);
-        handle.leader(clock::now().at).is_some_and(|leader| outer.contains(&label, leader.term))
+        handle.view().leader(clock::now().at).is_some_and(|leader| outer.contains(&label, leader.term))
     })
 }
 
@@ -150,7 +150,8 @@ fn should_give_up(
         return false;
     }
 
-    let snapshot = handle.snapshot(now);
+    let view = handle.view();
+    let snapshot = view.snapshot(now);
     let is_standby = matches!(snapshot.phase, Phase::Observing | Phase::Resigned | Phase::Paused);
     // Give silent voters half a TTL. A voter or DNS may only be slow at first, and giving up then would skip
     // a nightly job.
@@ -160,23 +161,21 @@ fn should_give_up(
 
     // If the only obstacle is that the leader's TTL differs too much from this candidate's, keep waiting:
     // that leader may have crashed.
-    let may_recover = handle.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
+    let may_recover = view.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
     // Also require a known holder, because the lease shows as taken a moment before its holder is known.
-    let is_taken = handle.is_taken()
-        && (handle.leader(now.at).is_some_and(|leader| {
+    let is_taken = view.is_taken()
+        && (view.leader(now.at).is_some_and(|leader| {
             !is_earlier_pod_of_own_job(handle, leader.identity.as_deref())
                 && !others.needs_confirmation(&leader)
         }) || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some() || voter.reserved));
-    let is_past_max_wait = waited > limit + ttl * MAX_EXTRA_WAIT_TTLS && handle.inert_reason().is_none();
+    let is_past_max_wait = waited > limit + ttl * MAX_EXTRA_WAIT_TTLS && view.inert_reason().is_none();
     let waits_for_voters = matches!(acquire, Acquire::Once { .. }) && waited < MAX_QUORUM_OUTAGE.min(2 * ttl);
 
     let should_give_up = is_taken
         || others.has_found_other_run()
         || is_past_max_wait
         || has_polled_voters && (snapshot.phase == Phase::Paused || !may_recover)
-        || has_waited_half_ttl
-            && !waits_for_voters
-            && (!handle.has_quorum() || others.is_history_unreadable());
+        || has_waited_half_ttl && !waits_for_voters && (!view.has_quorum() || others.is_history_unreadable());
 
     is_standby && should_give_up
 }
@@ -194,11 +193,12 @@ fn report_reservation(
     acquire: Acquire,
 ) -> Option<NotElectedReason> {
     let now = clock::now();
-    if !handle.is_reserved(now.at) || handle.leader(now.at).is_some() || others.is_completed() {
+    let view = handle.view();
+    if !view.is_reserved(now.at) || view.has_leader(now.at) || others.is_completed() {
         return None;
     }
     let election = &handle.candidate_info().election;
-    let voters = voter_names(&handle.snapshot(now), |voter| voter.reserved);
+    let voters = voter_names(&view.snapshot(now), |voter| voter.reserved);
     // A reservation does not show which run its holder has, and outlasts the release. Waiting for its end
     // could run the job twice.
     let (risk, reason) = match acquire {
@@ -217,10 +217,11 @@ fn report_not_elected(
     hold: Duration,
 ) -> NotElectedReason {
     let now = clock::now();
-    let snapshot = handle.snapshot(now);
+    let view = handle.view();
+    let snapshot = view.snapshot(now);
     let other_run_obstacle =
         if snapshot.pause.is_some() { None } else { others.log_obstacle(snapshot.leader.is_some()) };
-    let obstacle = other_run_obstacle.unwrap_or_else(|| log_obstacle(handle, &snapshot, wait, now));
+    let obstacle = other_run_obstacle.unwrap_or_else(|| log_obstacle(handle, &view, &snapshot, wait, now));
     if obstacle == NotElectedReason::Holder
         && !others.is_completed()
         && let Some(leader) = snapshot.leader.as_ref().or(others.holder())
@@ -231,7 +232,7 @@ fn report_not_elected(
             "this run may be skipped on every host: the lease seems to be held for an earlier run; --hold-at-least and \
             the job itself must be shorter than the time between two runs");
     }
-    if handle.has_quorum() || other_run_obstacle.is_some() { obstacle } else { NotElectedReason::NoQuorum }
+    if view.has_quorum() || other_run_obstacle.is_some() { obstacle } else { NotElectedReason::NoQuorum }
 }
 
 /// How long before this process started the leader was elected; `None` if both may belong to the same
@@ -260,6 +261,7 @@ fn voter_names(snapshot: &Snapshot, predicate: impl Fn(&VoterStatus) -> bool) ->
 /// Logs why this candidate was not elected: who leads and until when, or which voters are missing.
 fn log_obstacle(
     handle: &ElectionHandle,
+    view: &ElectionView,
     snapshot: &Snapshot,
     wait: Option<Wait>,
     now: Now,
@@ -268,25 +270,25 @@ fn log_obstacle(
     let retry_in_ms = wait.as_ref().map(|wait| whole_ms(wait.left(now.at)));
     let renewed_ago_ms = wait.and_then(|wait| wait.renewed_ago(now.at)).map(whole_ms);
 
-    if let Some(inert_reason) = handle.inert_reason() {
+    if let Some(inert_reason) = view.inert_reason() {
         tracing::warn!(%election, "not elected: {}", inert_reason.message());
-    } else if !handle.has_quorum() {
+    } else if !view.has_quorum() {
         let silent = voter_names(snapshot, |voter| !voter.reachable);
         tracing::warn!(%election, silent, quorum = snapshot.quorum,
             "not elected: fewer than a quorum of voters answer");
     } else if let Some(pause) = &snapshot.pause {
         tracing::warn!(%election, "not elected: {}", pause.sentence());
-    } else if let Some(leader) = handle.leader(now.at) {
+    } else if let Some(leader) = view.leader(now.at) {
         let identity = leader.identity.as_deref().unwrap_or("unknown");
         if is_earlier_pod_of_own_job(handle, Some(identity)) {
             tracing::warn!(%election, leader = identity, "not elected: an earlier pod of this Job still holds the lease");
             return NotElectedReason::Other;
         }
-        let until = handle.leased_until(now);
+        let until = view.leased_until(now);
         tracing::info!(%election, leader = identity, term = leader.term, until, renewed_ago_ms, retry_in_ms,
             "not elected: another candidate leads until then, and longer if it renews its lease");
         return NotElectedReason::Holder;
-    } else if handle.is_taken() {
+    } else if view.is_taken() {
         let voters = voter_names(snapshot, |voter| voter.foreign_key.is_some());
         let left_ms = snapshot.voter.iter().filter_map(|voter| voter.foreign_key?.ttl_ms).max();
         tracing::info!(%election, voters, left_ms, "not elected: another client holds the lease");

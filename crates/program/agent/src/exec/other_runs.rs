@@ -131,11 +131,10 @@ impl DuplicateRunDetector {
         }
 
         let waited = now.observer_elapsed(self.started_at.at);
-        // The election runs on another thread. Read its leader first, so that the rivals are at least as
-        // recent.
-        let leader = handle.leader(now);
-        let has_quorum = handle.has_quorum();
-        let mut rivals = handle.rivals();
+        let view = handle.view();
+        let leader = view.leader(now);
+        let has_quorum = view.has_quorum();
+        let mut rivals = view.rivals();
         rivals.retain(|rival| !is_earlier_pod_of_own_job(&handle, rival.holder.identity.as_deref()));
         let mut live = rivals.iter().filter(|rival| !rival.has_expired);
         self.has_seen_live_lease |= live.clone().next().is_some();
@@ -155,7 +154,7 @@ impl DuplicateRunDetector {
             // Discard a history read that began before the outage: it would miss runs during the outage.
             self.history_task = None;
         } else if matches!(self.state, State::Campaigning)
-            && handle.phase(now) == Phase::Observing
+            && view.phase(now) == Phase::Observing
             && may_have_leader
         {
             self.suspend_campaign();
@@ -189,7 +188,7 @@ impl DuplicateRunDetector {
         }
 
         let is_in_doubt = matches!(self.state, State::ReadingHistoryFirst | State::Suspended { .. })
-            || live.next().is_some() && handle.leader(now).is_none();
+            || live.next().is_some() && !view.has_leader(now);
         if is_in_doubt && has_quorum && self.history_task.is_none() && !now.is_before(self.next_history_read)
         {
             self.history_task = Some(
@@ -299,7 +298,7 @@ impl DuplicateRunDetector {
     fn may_have_run_job(&self, rival: &Rival) -> bool {
         let handle = &self.contender.handle;
         let name = &*handle.candidate_info().voters.names()[rival.voter];
-        let voters = handle.snapshot(clock::now()).voter;
+        let voters = handle.view().voter_statuses(clock::now().at);
         let has_lost_data =
             voters.iter().any(|voter| voter.name == name && voter.standing == Some(VoterStanding::Joining));
         has_lost_data || rival.percent_left.is_some_and(|percent| percent < 50)

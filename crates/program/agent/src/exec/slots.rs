@@ -112,8 +112,9 @@ impl Slots {
 
         // A slot that this process has just resigned is no reason to try another slot: the cooldown applies
         // to all slots.
-        let cannot_succeed =
-            |handle: &ElectionHandle| is_held_by_other(handle, now) && handle.phase(now) != Phase::Resigned;
+        let cannot_succeed = |handle: &ElectionHandle| {
+            is_held_by_other(handle, now) && handle.view().phase(now) != Phase::Resigned
+        };
         if self
             .all
             .iter()
@@ -198,9 +199,9 @@ pub(super) fn elections(name: &str, limit: usize) -> ElectionSet {
 
 /// Whether another process holds this slot, or crashed while holding it.
 fn is_held_by_other(handle: &ElectionHandle, now: Moment) -> bool {
-    let has_holder =
-        || handle.leader(now).is_some() || handle.wait().is_some_and(|wait| wait.holder.is_some());
-    handle.claim().is_none() && (handle.is_taken() || has_holder())
+    let view = handle.view();
+    let has_holder = || view.has_leader(now) || view.wait().is_some_and(|wait| wait.holder.is_some());
+    handle.claim().is_none() && (view.is_taken() || has_holder())
 }
 
 impl SlotsBuilder {

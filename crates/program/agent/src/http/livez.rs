@@ -11,7 +11,7 @@ use super::routes::text_response;
 pub(super) async fn livez(State(endpoints): State<Endpoints>) -> Response {
     let now = clock::now().at;
     let entries = endpoints.directory.all();
-    if entries.iter().any(|entry| entry.handle.work().is_stuck()) {
+    if entries.iter().any(|entry| entry.handle.view().work.is_stuck()) {
         let message = "stuck: a leadership has not ended in time; the log has the cause";
         text_response(StatusCode::SERVICE_UNAVAILABLE, message)
     } else if entries

@@ -111,7 +111,7 @@ pub(super) async fn resign(
     }
 
     let who = match &entries[..] {
-        [entry] => match entry.handle.leader(now).and_then(|leader| leader.identity) {
+        [entry] => match entry.handle.view().leader(now).and_then(|leader| leader.identity) {
             Some(name) => format!("this candidate does not lead, {name} does"),
             None => "this candidate does not lead, and no leader is known".to_owned(),
         },
@@ -175,7 +175,7 @@ async fn wait_for_handover(entry: &ElectionEntry, term: Term) -> HandoverOutcome
     let mut progress = entry.progress.clone();
     let handle = &entry.handle;
     let expired = async {
-        while !handle.work().is_stuck() || handle.term(clock::now().at) == Some(term) {
+        while !handle.view().work.is_stuck() || handle.term(clock::now().at) == Some(term) {
             tokio::time::sleep(STUCK_WORK_POLL_INTERVAL).await;
         }
     };

@@ -72,7 +72,7 @@ impl SetWithVoters {
         let entries = endpoints.directory.all();
         // All elections have the same voters, so any one of them can describe the voters.
         let handle = endpoints.voter_monitor().or_else(|| entries.first().map(|entry| &entry.handle));
-        let voters = handle.map(|handle| handle.snapshot(now).voter).unwrap_or_default();
+        let voters = handle.map(|handle| handle.view().voter_statuses(now.at)).unwrap_or_default();
         let describe = |VoterStatus { name, reachable, standing, error, .. }| SetVoter {
             name,
             reachable,
@@ -127,13 +127,15 @@ pub(super) async fn status(
     } else {
         let entry = endpoints.single_election(query)?;
         let candidates = listed(entry.candidates(now.at));
-        let snapshot = entry.handle.snapshot(now);
-        let leader_changes = entry.handle.with_history(leader_changes);
-        let knowledge = LeaderKnowledge::new(&entry.handle, now);
-        let past_pauses = entry.handle.past_pauses();
-        let election =
-            ElectionStatus { snapshot, knowledge, past_pauses, leader_changes, now: rfc3339(now.wall_us) };
-        Json(Status::new(election, entry.leader_work(now.at), candidates)).into_response()
+        let view = entry.handle.view();
+        let election = ElectionStatus {
+            snapshot: view.snapshot(now),
+            knowledge: LeaderKnowledge::new(&view, now),
+            past_pauses: view.steering.past_pauses.to_vec(),
+            leader_changes: leader_changes(&view.steering.history),
+            now: rfc3339(now.wall_us),
+        };
+        Json(Status::new(election, entry.leader_work(&view, now.at), candidates)).into_response()
     };
 
     Ok(([(CACHE_CONTROL, "no-store")], document).into_response())

@@ -3,50 +3,45 @@
 use std::sync::Arc;
 
 use quorate_proto::Moment;
-use quorate_runtime::{ElectionHandle, HELD_ON_FORMER_SERVER};
-use quorate_steering::ElectionEntry;
+use quorate_runtime::{ElectionView, HELD_ON_FORMER_SERVER};
 
-use super::Endpoints;
-
-/// Summarizes role and quorum for `entries`, the elections that the request is about.
-pub(super) fn summary(endpoints: &Endpoints, entries: &[Arc<ElectionEntry>], now: Moment) -> String {
-    let mut handles = entries.iter().map(|entry| &entry.handle);
-    let role = match entries {
+/// Summarizes the role in `elections`, and the quorum as `voters` shows it.
+pub(super) fn summary(elections: &[Arc<ElectionView>], voters: Option<&ElectionView>, now: Moment) -> String {
+    let role = match elections {
         [] => "there are no elections to take part in".to_owned(),
-        [only] => describe_role(&only.handle, now),
-        _ => match handles.clone().filter(|handle| handle.is_before_soft_deadline(now)).count() {
-            0 => format!("standing by in {} elections", entries.len()),
-            led => format!("leading {led} of {} elections", entries.len()),
+        [only] => describe_role(only, now),
+        _ => match elections.iter().filter(|view| view.is_before_soft_deadline(now)).count() {
+            0 => format!("standing by in {} elections", elections.len()),
+            led => format!("leading {led} of {} elections", elections.len()),
         },
     };
-    let role = match handles.clone().filter(|handle| handle.is_reserved(now)).count() {
-        reserved @ 1.. if entries.len() > 1 => format!("{role}; {reserved} {HELD_ON_FORMER_SERVER}"),
+    let role = match elections.iter().filter(|view| view.is_reserved(now)).count() {
+        reserved @ 1.. if elections.len() > 1 => format!("{role}; {reserved} {HELD_ON_FORMER_SERVER}"),
         _ => role,
     };
-    // All elections have the same voters, so any one of them can describe the quorum.
-    match endpoints.voter_monitor().or_else(|| handles.next()) {
-        Some(handle) => format!("{role}; {}", describe_quorum(handle)),
+    match voters {
+        Some(view) => format!("{role}; {}", describe_quorum(view)),
         None => role,
     }
 }
 
-fn describe_role(handle: &ElectionHandle, now: Moment) -> String {
-    if let Some(claim) = handle.claim().filter(|claim| claim.holds(now)) {
+fn describe_role(view: &ElectionView, now: Moment) -> String {
+    if let Some(claim) = view.valid_claim(now) {
         let doing = if claim.is_before_soft_deadline(now) { "leading" } else { "stepping down from" };
         return format!("{doing} term {}", claim.term);
     }
-    match handle.leader(now) {
+    match view.leader(now) {
         Some(leader) => {
             let name = leader.identity.as_deref().unwrap_or("another candidate");
             format!("standing by; {name} leads term {}", leader.term)
         }
-        None => format!("standing by; {}", handle.describe_missing_leader(now)),
+        None => format!("standing by; {}", view.describe_missing_leader(now)),
     }
 }
 
-fn describe_quorum(handle: &ElectionHandle) -> String {
-    let (responding, all) = handle.voters_responding();
-    if handle.has_quorum() {
+fn describe_quorum(view: &ElectionView) -> String {
+    let (responding, all) = view.voters_responding();
+    if view.has_quorum() {
         format!("quorum: {responding} of {all} voters respond")
     } else {
         format!("no quorum: {responding} of {all} voters respond")

@@ -85,22 +85,23 @@ async fn wait_for_outcome_response(entry: &ElectionEntry, plan: &SwitchoverPlan)
     let mut last_term = plan.from.term;
 
     for _ in 0..Succession::MAX_TERMS {
-        let next = || handle.leader(clock::now().at).filter(|leader| leader.term > last_term);
+        let next = || handle.view().leader(clock::now().at).filter(|leader| leader.term > last_term);
         let Some(next) = poll_until_some(HANDOVER_TIMEOUT, next).await else { break };
         let work = work_outcome(entry, &plan.to, &next, true).await;
         if work == WorkOutcome::Ended {
             let has_reason = |tenure: &HistoryEntry| tenure.term == next.term && tenure.ended.is_some();
             poll_until_some(LEADERLESS_GAP_REPORT_TIMEOUT, || {
-                handle.with_history(|history| history.iter().any(has_reason).then_some(()))
+                handle.view().steering.history.iter().any(has_reason).then_some(())
             })
             .await;
         }
 
-        let gap = || handle.with_history(|history| leaderless_time_before(history, election, next.term));
+        let gap = || leaderless_time_before(&handle.view().steering.history, election, next.term);
         poll_until_some(LEADERLESS_GAP_REPORT_TIMEOUT, gap).await;
 
-        let present = handle.leader(clock::now().at);
-        let history = &handle.with_history(<[HistoryEntry]>::to_vec);
+        let view = handle.view();
+        let present = view.leader(clock::now().at);
+        let history = &view.steering.history;
         let succession = Succession { election, next: &next, present: present.as_ref(), history, work };
         let outcome = succession.outcome(plan);
         response = text_response(status_code(outcome.is_done, work), outcome.message);
@@ -123,7 +124,7 @@ fn status_code(is_done: bool, work: WorkOutcome) -> StatusCode {
 
 /// Waits until the current leader's work is ready. Used if the chosen candidate already leads.
 async fn wait_for_current_work(entry: &ElectionEntry) -> WorkOutcome {
-    let Some(leader) = entry.handle.leader(clock::now().at) else { return WorkOutcome::Ended };
+    let Some(leader) = entry.handle.view().leader(clock::now().at) else { return WorkOutcome::Ended };
     let Some(roster_store) = entry.switchovers.roster_store() else { return WorkOutcome::Ready };
     match unready_leader(&roster_store, &entry.handle.candidate_info().election, &leader).await {
         Some(chosen) => work_outcome(entry, &chosen, &leader, false).await,
@@ -147,7 +148,7 @@ async fn work_outcome(
     let election = &entry.handle.candidate_info().election;
     let awaited = AwaitedWork { roster_store, election, candidate: &chosen.id, leader: next, is_new };
     let still_leads = || {
-        let leader = entry.handle.leader(clock::now().at);
+        let leader = entry.handle.view().leader(clock::now().at);
         std::future::ready(leader.is_some_and(|leader| leader.term == next.term))
     };
     awaited.outcome(HANDOVER_TIMEOUT, still_leads).await

@@ -242,6 +242,32 @@ fn leader_with_unready_work_is_not_ready_while_it_wins_or_loses() {
     });
 }
 
+#[test]
+fn each_response_describes_one_instant_while_election_changes() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let agent = runtime.block_on(async { Agent::start() });
+    agent.handle.for_work().report(WorkEvent::CommandExpected);
+    agent.set_reachable(&[0], true);
+    let get = |path: &str| runtime.block_on(agent.send_request(&format!("GET {path}"))).1;
+    std::thread::scope(|scope| {
+        let requests = scope.spawn(|| {
+            for _ in 0..300 {
+                let ready = get("/readyz");
+                assert_eq!(ready.contains("no quorum: "), ready.contains("1 of 3 voters"), "{ready}");
+                let status = get("/status");
+                let has = |field| status.contains(field);
+                assert_eq!(has(r#""role":"leader""#), has(r#""work":"starting""#), "{status}");
+            }
+        });
+        while !requests.is_finished() {
+            agent.set_reachable(&[1], true);
+            agent.lead_for(WAIT_TIMEOUT);
+            agent.set_reachable(&[1], false);
+            agent.handle.withdraw(clock::now(), EndReason::Resigned);
+        }
+    });
+}
+
 #[tokio::test]
 async fn readyz_follows_leadership_in_leader_mode() {
     let agent = Agent::start_with(Readiness::Leader);

@@ -39,7 +39,7 @@ pub(super) async fn verify(
             text_response(StatusCode::CONFLICT, format!("a quorum confirmed term {confirmed}, not {term}"))
         }
         Verification::Unknown => {
-            let why = unknown_reason(entry.handle.phase(clock::now().at));
+            let why = unknown_reason(entry.handle.view().phase(clock::now().at));
             text_response(StatusCode::SERVICE_UNAVAILABLE, format!("unknown: {why}"))
         }
     })

@@ -117,7 +117,7 @@ impl Publishers {
                 Some(term) if condition => DesiredState::Leader(term),
                 Some(_) | None => DesiredState::NotLeader(last),
             };
-            self.set_desired(leader_if(is_leading), leader_if(is_leading && election.is_serving(now)));
+            self.set_desired(leader_if(is_leading), leader_if(is_leading && election.view().is_serving(now)));
 
             tokio::select! {
                 biased;

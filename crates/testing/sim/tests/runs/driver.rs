@@ -161,7 +161,7 @@ fn quorum_loss_ends_leadership_until_voters_return() {
         let left = logged[1].validity_remaining_ms;
         assert!((3450..=3500).contains(&left), "jeopardy was told {left} ms before the end");
         assert!(!candidate.handle.holds(clock::now().at));
-        assert!(candidate.handle.is_able(), "voters lost later do not make it unready");
+        assert!(candidate.handle.view().is_able(), "voters lost later do not make it unready");
         assert!(candidate.metrics.has(|event| *event == MetricEvent::Ended(EndReason::Lapsed)));
         assert!(candidate.metrics.has(|event| *event == MetricEvent::RenewalFailed));
         let logged = candidate.events_until(ElectionEventKind::Elected).await;
@@ -209,7 +209,7 @@ fn handover_waits_for_work_to_stop() {
         first.shutdown.cancel();
         first.events_until(ElectionEventKind::Jeopardy).await;
         let now = clock::now().at;
-        assert_eq!(first.handle.phase(now), Phase::Stopping);
+        assert_eq!(first.handle.view().phase(now), Phase::Stopping);
         assert!(first.handle.holds(now) && !first.handle.is_before_soft_deadline(now));
         second.elected().await;
         assert!((stopped..stopped + SECOND).contains(&time::now()));

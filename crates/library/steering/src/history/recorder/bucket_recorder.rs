@@ -99,13 +99,16 @@ impl BucketRecorder {
     pub(super) fn on_event(&mut self, handle: &SteeringHandle, event: &ElectionEvent) {
         let wall_us = clock::now().wall_us;
         let info = handle.candidate_info();
+        let view = handle.view();
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, Some(term)) => {
                 let mut tenure =
-                    new_tenure(handle, &info.leading(term), handle.term_start_us(term).unwrap_or(wall_us));
+                    new_tenure(handle, &info.leading(term), view.term_start_us(term).unwrap_or(wall_us));
                 tenure.revision.clone_from(&info.revision);
-                tenure.nobody_led_ms =
-                    handle.leaderless_time_before(term).map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0);
+                tenure.nobody_led_ms = view
+                    .steering
+                    .leaderless_time_before(term)
+                    .map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0);
 
                 self.own_tenures.insert((info.election.clone(), term), tenure.clone());
                 self.churn_trackers.for_election(&info.election).record_observed(tenure.clone());
@@ -113,7 +116,8 @@ impl BucketRecorder {
             }
             (ElectionEventKind::Released | ElectionEventKind::Lost, Some(term)) => {
                 let Some(mut led) = self.own_tenures.remove(&(info.election.clone(), term)) else { return };
-                let end = handle.ended_term(term).map(|end| (end.to_us, Some(end.why), end.by, end.run));
+                let end =
+                    view.steering.ended_term(term).map(|end| (end.to_us, Some(end.why), end.by, end.run));
                 let (to_us, why, by, run) =
                     end.unwrap_or((wall_us, event.reason.map(Ending::from_word), None, RunResult::default()));
                 led.to = Some(WallTime::from_micros(to_us));
@@ -218,8 +222,8 @@ impl BucketRecorder {
 
         // The leader rewrites history entries that voters have lost. A paused election has no leader, so
         // every candidate does that.
-        let should_repair =
-            !self.own_tenures.is_empty() || self.elections.values().flatten().any(SteeringHandle::is_paused);
+        let should_repair = !self.own_tenures.is_empty()
+            || self.elections.values().flatten().any(|one| one.view().steering.is_paused());
         let resync_interval = should_repair.then_some(if self.own_tenures.is_empty() {
             PAUSED_RESYNC_INTERVAL
         } else {
@@ -333,7 +337,8 @@ impl BucketRecorder {
         let recorded: BTreeSet<_> = history.iter().map(|tenure| (&tenure.election, tenure.term)).collect();
         let had_notes: BTreeSet<_> = self.other_bucket_notes.iter().filter_map(election_of).collect();
         let split = self.elections.iter().filter(|(election, handles)| {
-            let mut leaders = handles.iter().filter(|one| !one.holds(now)).filter_map(|one| one.leader(now));
+            let mut leaders =
+                handles.iter().filter(|one| !one.holds(now)).filter_map(|one| one.view().leader(now));
             self.pending_lookups.contains(*election)
                 || self.reads_since_event <= MAX_REREADS && had_notes.contains(election.as_str())
                 || leaders.any(|leader| !recorded.contains(&(*election, leader.term)))
@@ -367,7 +372,7 @@ impl BucketRecorder {
 
 /// Whether `history` lacks the start of the current term, or the end of the previous one.
 fn is_history_incomplete(handle: &SteeringHandle, history: &[HistoryEntry]) -> bool {
-    let leader = handle.leader(clock::now().at).map(|leader| leader.term);
+    let leader = handle.view().leader(clock::now().at).map(|leader| leader.term);
     let open = history.last().filter(|last| last.to.is_none()).map(|last| last.term);
     open != leader || history.iter().rev().nth(1).is_some_and(HistoryEntry::is_expired)
 }

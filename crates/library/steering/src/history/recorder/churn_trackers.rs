@@ -32,7 +32,7 @@ impl ChurnTrackers {
     pub(super) fn on_leader(&mut self, handle: &SteeringHandle, leader: &Leader) {
         let mut tenure = new_tenure(handle, leader, clock::now().wall_us);
         let tracker = self.for_election(&tenure.election);
-        if handle.succession_of(leader.term).is_none() {
+        if handle.view().steering.succession_of(leader.term).is_none() {
             return tracker.raise_term(&tenure.identity, leader.term);
         }
         // Without its entry, a handover in a set may be balancing, so the lenient rule of hosts applies.
@@ -73,7 +73,7 @@ impl ChurnTrackers {
             self.by_election.iter_mut().filter(|(_, tracker)| has_new_history || tracker.awaits_pod_starts())
         {
             let Some(handles @ [first, ..]) = elections.get(election).map(Vec::as_slice) else { continue };
-            let stored = first.with_history(<[HistoryEntry]>::to_vec);
+            let stored = first.view().steering.history.clone();
             tracker.count(&stored, pods);
             for handle in handles {
                 handle.set_changes(tracker.changes());
@@ -110,7 +110,7 @@ fn show_rollout_findings(tracker: &ChurnTracker, mut history: Vec<HistoryEntry>,
 
 /// The entry of a leadership that has just begun, as far as any candidate knows it.
 pub(super) fn new_tenure(handle: &SteeringHandle, leader: &Leader, from_us: u64) -> HistoryEntry {
-    let succession = handle.succession_of(leader.term);
+    let succession = handle.view().steering.succession_of(leader.term);
     HistoryEntry {
         election: handle.candidate_info().election.clone(),
         identity: leader.identity.clone().unwrap_or_default(),
