@@ -18,7 +18,7 @@ mod work;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use prometheus::proto::{LabelPair, Metric, MetricFamily};
+use prometheus::proto::{LabelPair, Metric, MetricFamily, MetricType};
 use prometheus::{Registry, TextEncoder};
 use quorate_host::clock;
 
@@ -133,34 +133,30 @@ pub fn gather_merged<'a>(
     let labels = |series: &Metric| -> Vec<String> {
         series.get_label().iter().map(LabelPair::value).map(str::to_owned).collect()
     };
-    let value = |series: &Metric| series.get_gauge().get_value();
     for series in families.values_mut().map(MetricFamily::mut_metric) {
         // Only gauges have duplicates: the build info, and the gauges of an election in two sets. Keep the
         // largest value.
-        series.sort_by(|one, other| value(other).total_cmp(&value(one)));
         series.sort_by_cached_key(labels);
-        series.dedup_by_key(|series| labels(series));
+        series.dedup_by(|next, kept| {
+            let is_duplicate = next.get_label() == kept.get_label();
+            if is_duplicate && gauge_value(next) > gauge_value(kept) {
+                std::mem::swap(next, kept);
+            }
+            is_duplicate
+        });
     }
 
     Ok(families.into_values().collect())
 }
 
-/// A gauge of the crate `prometheus` has the method `value` if the program turns on that crate's default feature
-/// `protobuf`, and otherwise `get_value`. This trait supplies the missing one, so that both builds compile.
-#[allow(dead_code, reason = "only a build with the feature `protobuf` uses it")]
-trait GaugeValue {
-    fn value(&self) -> f64;
-    fn get_value(&self) -> f64;
-}
-
-impl GaugeValue for prometheus::proto::Gauge {
-    fn value(&self) -> f64 {
-        self.get_value()
-    }
-
-    fn get_value(&self) -> f64 {
-        self.value()
-    }
+/// The value of a series, read as a gauge. The name of the getter in `prometheus` depends on that crate's
+/// feature `protobuf`, which the application chooses. The text format is the same in both builds.
+fn gauge_value(series: &Metric) -> Option<f64> {
+    let mut family = MetricFamily::default();
+    family.set_name("value".to_owned());
+    family.set_field_type(MetricType::GAUGE);
+    family.set_metric(vec![series.clone()]);
+    TextEncoder::new().encode_to_string(&[family]).ok()?.split_whitespace().last()?.parse().ok()
 }
 
 #[cfg(test)]

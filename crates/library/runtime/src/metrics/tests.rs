@@ -162,6 +162,23 @@ fn per_election_series_respect_limit_and_are_removed() {
 }
 
 #[test]
+fn election_in_two_sets_has_one_series_with_largest_value() {
+    let now = clock::now();
+    for terms in [[9, 10], [10, 9]] {
+        let sets = ["one", "other"].map(|name| Metrics::new(handle(name).candidate_info(), 1).unwrap());
+        let elections = terms.map(|term| {
+            let handle = handle("a");
+            handle.elected(now, term, now.at.plus(Duration::from_hours(1)), ElectionReason::Vacant);
+            vec![handle.for_reading()]
+        });
+        let families = gather_merged(sets.iter().zip(elections), &[]).unwrap();
+        let text = TextEncoder::new().encode_to_string(&families).unwrap();
+        let series: Vec<_> = text.lines().filter(|line| line.starts_with("quorate_term{")).collect();
+        assert_eq!(series, [r#"quorate_term{election="a"} 10"#]);
+    }
+}
+
+#[test]
 fn slot_holder_does_not_count_free_slots_in_leaderless_metric() {
     let metrics = Metrics::new(handle("all").candidate_info(), 0).unwrap();
     let slots = [0, 1, 2].map(|slot| handle(&quorate_redis::slot_name("export", slot)));
