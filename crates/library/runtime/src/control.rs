@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use quorate_proto::Term;
+use quorate_redis::CrashedLeader;
 use tokio::sync::watch;
 
 use super::inbox::{Inbox, InboxReader};
@@ -19,11 +20,14 @@ pub struct DesiredState {
     pub resign_through_term: Term,
     /// How long this candidate waits before it requests a free lease, so that other candidates can win first.
     pub defer: Duration,
+    /// The earlier process whose lease is to be released.
+    pub dead_predecessor: Option<CrashedLeader>,
 }
 
 impl DesiredState {
     /// The state of a new candidate, which campaigns without delay.
-    pub(crate) const INITIAL: Self = Self { campaign: true, resign_through_term: 0, defer: Duration::ZERO };
+    pub(crate) const INITIAL: Self =
+        Self { campaign: true, resign_through_term: 0, defer: Duration::ZERO, dead_predecessor: None };
 }
 
 /// The progress of a campaign or release, as the election's task reports it to the candidate's owner.
@@ -119,6 +123,12 @@ impl CandidateControl {
     pub fn hand_over(&self, term: Term) {
         self.inbox
             .change_desired(|desired| desired.resign_through_term = desired.resign_through_term.max(term));
+    }
+
+    /// Releases the lease of an earlier process. That process and all its work must be dead, and must have
+    /// promised nothing.
+    pub fn release_dead_predecessor(&self, crashed: CrashedLeader) {
+        self.inbox.change_desired(|desired| desired.dead_predecessor = Some(crashed));
     }
 
     /// Sets how long the candidate waits before it requests a free lease, so that other candidates can win

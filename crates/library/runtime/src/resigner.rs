@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use quorate_proto::{Cooldown, Term};
-use quorate_redis::CrashedLeader;
 
 use super::inbox::Inbox;
 
@@ -18,8 +17,6 @@ pub(crate) enum Resignation {
     Cancelled,
     /// The soft deadline of the given term has passed, and the work is being stopped irreversibly.
     RanOut(Term),
-    /// The lease of this leader is to be released, because its process and work are dead.
-    DeadPredecessor(CrashedLeader),
 }
 
 /// Requests a handover: the work stops first, then the lease is released.
@@ -52,11 +49,5 @@ impl Resigner {
     /// if a later renewal succeeds.
     pub fn ran_out(&self, term: Term) {
         self.inbox.add_resignation(Resignation::RanOut(term));
-    }
-
-    /// Releases the lease of an earlier process. That process and all its work must be dead, and must have
-    /// promised nothing.
-    pub fn release_dead_predecessor(&self, crashed: CrashedLeader) {
-        self.inbox.add_resignation(Resignation::DeadPredecessor(crashed));
     }
 }

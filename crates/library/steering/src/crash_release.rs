@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_redis::{CrashedLeader, Scope, Selection};
-use quorate_runtime::{HistoryEntry, NotedBallot, Resigner, SteeringHandle, WallTime};
+use quorate_runtime::{CandidateControl, HistoryEntry, NotedBallot, SteeringHandle, WallTime};
 use tokio::time::{sleep, timeout};
 
 use crate::history::bucket::Bucket;
@@ -27,7 +27,7 @@ pub(crate) struct CrashRelease {
     pub(crate) lease_left: Duration,
     pub(crate) note_store: NoteStore,
     pub(crate) handle: SteeringHandle,
-    pub(crate) resigner: Resigner,
+    pub(crate) control: CandidateControl,
 }
 
 /// How long the noted lease may still be valid. `None` if it has expired, so that a release would gain
@@ -65,7 +65,7 @@ impl CrashRelease {
         if timeout(self.lease_left, recording).await.is_ok() {
             tracing::warn!(%election, term, "the previous container was killed while it led: releasing its lease");
             let crashed = crashed_leader(&self.dead, self.handle.candidate_info().ttl);
-            self.resigner.release_dead_predecessor(crashed);
+            self.control.release_dead_predecessor(crashed);
         } else {
             tracing::warn!(%election, term, error = last_error,
                 "the previous container was killed while it led, but the voters did not store that in time: \

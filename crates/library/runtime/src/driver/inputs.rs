@@ -212,7 +212,7 @@ impl<W: Work> Driver<W> {
             return;
         }
 
-        let DesiredState { campaign, resign_through_term, defer } = desired;
+        let DesiredState { campaign, resign_through_term, defer, dead_predecessor } = desired;
         let before = std::mem::replace(&mut self.desired, desired);
 
         // A lock must check the queue of waiters before the core starts campaigning.
@@ -242,6 +242,11 @@ impl<W: Work> Driver<W> {
             // The check of `is_resigning` prevents a second resignation if the desired state changes again
             // during the handover.
             self.resign(NO_COOLDOWN);
+        }
+
+        if let Some(crashed) = dead_predecessor.filter(|_| before.dead_predecessor.is_none()) {
+            self.predecessor.record_crash(crashed, clock::now().at);
+            self.handle_event(Event::PredecessorDied { ballot: crashed.ballot });
         }
     }
 
@@ -279,10 +284,6 @@ impl<W: Work> Driver<W> {
                 self.resign(NO_COOLDOWN);
             }
             Resignation::RanOut(_) => {}
-            Resignation::DeadPredecessor(crashed) => {
-                self.predecessor.record_crash(crashed, clock::now().at);
-                self.handle_event(Event::PredecessorDied { ballot: crashed.ballot });
-            }
         }
     }
 

@@ -80,7 +80,10 @@ impl<W: Work> Driver<W> {
             WakeReason::Responded(_) | WakeReason::Notified(_) | WakeReason::LockQueueChanged(_) => {
                 self.is_idle_standby(now)
             }
-            WakeReason::DesiredStateChanged(desired) => desired.campaign && self.is_idle_standby(now),
+            WakeReason::DesiredStateChanged(desired) => {
+                let must_release = desired.dead_predecessor != self.desired.dead_predecessor;
+                desired.campaign && !must_release && self.is_idle_standby(now)
+            }
             WakeReason::PermitGranted
             | WakeReason::Recheck
             | WakeReason::WorkStopped(_)

@@ -167,9 +167,9 @@ impl JoinedElection {
         {
             handle.set_dead_predecessor(dead.term);
             let note_store = NoteStore::new(self.node.scoped(&info.election).collect(), voter_timeout);
-            let resigner = self.task.resigner.clone();
+            let control = self.task.control.clone();
             self.crash_release =
-                Some(Box::new(CrashRelease { dead, lease_left, note_store, handle, resigner }));
+                Some(Box::new(CrashRelease { dead, lease_left, note_store, handle, control }));
         }
         self.task.note_ballots_in(store);
     }
