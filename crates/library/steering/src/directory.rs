@@ -73,11 +73,6 @@ impl ElectionEntry {
         self.roster.borrow().work_state(self.name(), &view.leader(now)?, now)
     }
 
-    /// Sets whether the status names the status file as the reason why this candidate has resigned.
-    pub fn set_status_file_lapsed(&self, has_lapsed: bool) {
-        self.work.report(WorkEvent::StatusFileLapsed(has_lapsed));
-    }
-
     /// Makes the history show `term` as lapsed, although the lease will be released: the program that held it
     /// is gone.
     pub fn record_lapse(&self, term: Term) {

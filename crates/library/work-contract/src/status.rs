@@ -25,9 +25,8 @@ pub enum WorkEvent {
     /// Sets whether a leadership has ended, but something that publishes it, such as a pod label, was not
     /// withdrawn in time.
     Stuck(bool),
-    /// Sets whether the present cooldown began because the status file could not be written. A later resign
-    /// request clears this.
-    StatusFileLapsed(bool),
+    /// The status file shows a new leadership, so that an earlier lapse explains no further cooldown.
+    StatusFileOpened,
     /// The work of this term has a new state. [`WorkState::Failed`] is final for the term.
     State(Term, WorkState),
     /// The work of this term has failed. The first cause of a term counts.
@@ -42,8 +41,8 @@ pub enum WorkEvent {
     Result(Term, RunResult),
     /// The job of this term is not run again. Reported before the lease is released.
     JobEnded(Term, JobEnd),
-    /// The candidate stops campaigning for a while, for the given cause. If a cooldown from a resign request
-    /// is still running, that request remains the reported cause.
+    /// The candidate stops campaigning for a while, for the given cause. The end of a command replaces
+    /// neither a resign request that is still running, nor a lapse of the status file.
     Cooldown(CooldownCause),
     /// An operator has cancelled the cooldown of a resign request.
     RequestCancelled,
@@ -53,12 +52,14 @@ pub enum WorkEvent {
 
 /// All that is known about the work of one election.
 #[derive(Clone, Copy, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub struct WorkStatus {
     is_preparing: bool,
     is_worker_unhealthy: bool,
     is_stuck: bool,
-    has_status_file_lapsed: bool,
+    /// The cause of the last cooldown that did not follow the end of a command.
+    imposed_cooldown: Option<CooldownCause>,
+    /// The cause of the last cooldown that followed the end of a command.
+    own_cooldown: Option<CooldownCause>,
     /// The state of the supervised command. `None` if the candidate has no command, so that only the lease
     /// counts.
     command: Option<Command>,
@@ -74,9 +75,6 @@ struct Command {
     retry_at: Option<Moment>,
     crashed_term: Option<Term>,
     job: Option<(Term, JobEnd)>,
-    /// The cause of the last cooldown that nobody has requested.
-    own_cooldown: Option<CooldownCause>,
-    requested_cooldown_until: Option<Moment>,
     results: WorkResults,
 }
 
@@ -90,11 +88,13 @@ struct TermWork {
     run: RunResult,
 }
 
-/// Why a candidate with a command does not campaign for a while.
+/// Why a candidate does not campaign for a while.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CooldownCause {
     /// The candidate was asked to resign, and not to campaign before the given instant.
     Request(Moment),
+    /// The candidate has resigned, because it could not write its status file.
+    StatusFileLapsed,
     /// The candidate's command has exited without an error.
     CommandEnded,
     /// The candidate's work has failed.
@@ -118,14 +118,17 @@ impl WorkStatus {
     /// Applies an event. Returns whether the state or the result of a term's work has changed, so that
     /// whatever publishes the leader, such as a pod label, has to be updated.
     pub fn apply(&mut self, event: WorkEvent, now: Moment) -> bool {
-        if matches!(event, WorkEvent::Cooldown(CooldownCause::Request(_))) {
-            self.has_status_file_lapsed = false;
-        }
         match (event, &mut self.command) {
             (WorkEvent::Preparing(value), _) => self.is_preparing = value,
             (WorkEvent::WorkerUnhealthy(value), _) => self.is_worker_unhealthy = value,
             (WorkEvent::Stuck(value), _) => self.is_stuck = value,
-            (WorkEvent::StatusFileLapsed(value), _) => self.has_status_file_lapsed = value,
+            (WorkEvent::Cooldown(cause), _) => self.cool_down(cause, now),
+            (WorkEvent::RequestCancelled, _) => {
+                self.imposed_cooldown.take_if(|cause| matches!(cause, CooldownCause::Request(_)));
+            }
+            (WorkEvent::StatusFileOpened, _) => {
+                self.imposed_cooldown.take_if(|cause| *cause == CooldownCause::StatusFileLapsed);
+            }
             (WorkEvent::CommandExpected, command) => *command = Some(Command::default()),
             (_, None) => {}
             (WorkEvent::StartAllowance(time), Some(command)) => command.start_allowance = time,
@@ -146,8 +149,6 @@ impl WorkStatus {
                 return true;
             }
             (WorkEvent::JobEnded(term, end), Some(command)) => command.job = Some((term, end)),
-            (WorkEvent::Cooldown(cause), Some(command)) => command.cool_down(cause, now),
-            (WorkEvent::RequestCancelled, Some(command)) => command.requested_cooldown_until = None,
             (WorkEvent::ResultsCounted, Some(command)) => command.results = WorkResults::default(),
         }
         false
@@ -163,12 +164,6 @@ impl WorkStatus {
     #[must_use]
     pub fn is_worker_unhealthy(&self) -> bool {
         self.is_worker_unhealthy
-    }
-
-    /// Whether the candidate has resigned because it could not write its status file.
-    #[must_use]
-    pub fn has_status_file_lapsed(&self) -> bool {
-        self.has_status_file_lapsed
     }
 
     /// Whether the work of a leadership has ended, but something that publishes the leadership, such as a pod
@@ -257,14 +252,26 @@ impl WorkStatus {
     /// The cause of the present or the last cooldown.
     #[must_use]
     pub fn cooldown_cause(&self) -> Option<CooldownCause> {
-        let command = self.command?;
-        command.requested_cooldown_until.map(CooldownCause::Request).or(command.own_cooldown)
+        self.imposed_cooldown.or(self.own_cooldown)
     }
 
     /// How work has ended since [`WorkEvent::ResultsCounted`].
     #[must_use]
     pub fn results(&self) -> WorkResults {
         self.command.map(|command| command.results).unwrap_or_default()
+    }
+
+    fn cool_down(&mut self, cause: CooldownCause, now: Moment) {
+        match cause {
+            CooldownCause::Request(_) | CooldownCause::StatusFileLapsed => {
+                self.imposed_cooldown = Some(cause);
+            }
+            CooldownCause::CommandEnded | CooldownCause::WorkFailed => {
+                self.imposed_cooldown
+                    .take_if(|one| matches!(one, CooldownCause::Request(until) if !now.is_before(*until)));
+                self.own_cooldown = Some(cause);
+            }
+        }
     }
 
     fn work_in_term(&self, term: Term) -> Option<TermWork> {
@@ -317,15 +324,6 @@ impl Command {
             self.results.has_completed = true;
         } else if is_completed && work.state != WorkState::Failed {
             self.results.cause = Some(FailureCause::Exit { code: 0 });
-        }
-    }
-
-    fn cool_down(&mut self, cause: CooldownCause, now: Moment) {
-        if let CooldownCause::Request(until) = cause {
-            self.requested_cooldown_until = Some(until);
-        } else {
-            self.requested_cooldown_until.take_if(|until| !now.is_before(*until));
-            self.own_cooldown = Some(cause);
         }
     }
 }
@@ -408,5 +406,21 @@ mod tests {
         };
         assert_eq!(cause(9), Some(CooldownCause::Request(at(9))));
         assert_eq!(cause(2), Some(CooldownCause::WorkFailed));
+    }
+
+    #[test]
+    fn lapsed_status_file_is_cooldown_cause_until_next_request_or_leadership() {
+        use CooldownCause::{Request, StatusFileLapsed, WorkFailed};
+        let cause = |event| after(&[Cooldown(StatusFileLapsed), event]).cooldown_cause();
+        assert_eq!(
+            [Cooldown(WorkFailed), WorkEvent::RequestCancelled].map(cause),
+            [Some(StatusFileLapsed); 2]
+        );
+        assert_eq!(cause(Cooldown(Request(at(9)))), Some(Request(at(9))));
+        assert_eq!(cause(WorkEvent::StatusFileOpened), None);
+
+        let mut without_command = WorkStatus::default();
+        without_command.apply(Cooldown(StatusFileLapsed), at(0));
+        assert_eq!(without_command.cooldown_cause(), Some(StatusFileLapsed));
     }
 }

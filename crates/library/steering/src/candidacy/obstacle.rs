@@ -43,11 +43,11 @@ impl Obstacle {
                 (is_past_startup && !control.repeats_campaigns()).then_some(Self::NotCampaigning)
             }
             // The next campaign has begun, and the election's task has yet to follow.
-            Phase::Resigned if control.repeats_campaigns() && work.cooldown_cause().is_none() => None,
-            Phase::Resigned if work.has_status_file_lapsed() => Some(Self::StatusFileLapsed),
+            Phase::Resigned if control.repeats_campaigns() => None,
             Phase::Resigned => Some(match work.cooldown_cause() {
                 Some(CooldownCause::WorkFailed) => Self::WorkFailed,
                 Some(CooldownCause::CommandEnded) => Self::CommandEnded,
+                Some(CooldownCause::StatusFileLapsed) => Self::StatusFileLapsed,
                 Some(CooldownCause::Request(_)) | None => Self::Resigned,
             }),
             _ => None,

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_host::clock;
 use quorate_proto::{Cooldown, EndReason, Moment, Term};
-use quorate_runtime::BoxFuture;
+use quorate_runtime::{BoxFuture, CooldownCause, WorkEvent};
 use quorate_steering::{Directory, ElectionEntry};
 use quorate_supervisor::gate::{Gate, GateKind};
 use tokio::sync::watch;
@@ -67,7 +67,7 @@ impl Gate for StatusFileGate {
         self.writer.open(term);
         self.has_lapsed = Arc::default();
         let Some(entry) = self.directory.find(&self.election) else { return };
-        entry.set_status_file_lapsed(false);
+        entry.work.report(WorkEvent::StatusFileOpened);
         let directory = self.directory.clone();
         let file_state = self.file_state.clone();
         let has_lapsed = Arc::clone(&self.has_lapsed);
@@ -80,7 +80,7 @@ impl Gate for StatusFileGate {
             // happens to succeed. The second request keeps `resign --for 0` from ending that wait.
             let cooldown = directory.resign(&[Arc::clone(&entry)], true, directory.candidate_info().ttl);
             entry.resigner.resign(Cooldown::For(cooldown));
-            entry.set_status_file_lapsed(true);
+            entry.work.report(WorkEvent::Cooldown(CooldownCause::StatusFileLapsed));
         });
     }
 
