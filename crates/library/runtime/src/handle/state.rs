@@ -68,26 +68,24 @@ impl SharedState {
         self.claim.store(view.claim.clone());
     }
 
-    pub(super) fn seal(self: &Arc<Self>, view: &mut ElectionView, now: Now, reason: EndReason) {
-        let Some(&claim) = view.claim.as_deref() else { return };
+    /// Gives up the claim. Returns the claim for [`Self::log_jeopardy`], if that warning is due.
+    pub(super) fn seal(
+        self: &Arc<Self>,
+        view: &mut ElectionView,
+        now: Now,
+        reason: EndReason,
+    ) -> Option<Claim> {
+        let claim = *view.claim.as_deref()?;
         view.steering.record_lapse(&claim, now.at);
         self.set_claim(view, Some(claim.given_up(now.at)));
         view.observations.activity = CandidateActivity::Stopping;
 
-        if !std::mem::replace(&mut view.observations.is_jeopardy_reported, true) {
-            self.publish(
-                view,
-                now,
-                ElectionEventKind::Jeopardy,
-                Some(claim.term),
-                Some(end_reason_str(reason)),
-            );
-            // Log here too, because the work's thread may notice the soft deadline before the election's
-            // task.
-            if reason == EndReason::Lapsed {
-                self.log_jeopardy(view, &claim, now.at);
-            }
+        if std::mem::replace(&mut view.observations.is_jeopardy_reported, true) {
+            return None;
         }
+        self.publish(view, now, ElectionEventKind::Jeopardy, Some(claim.term), Some(end_reason_str(reason)));
+        // The work's thread may notice the soft deadline before the election's task.
+        (reason == EndReason::Lapsed).then_some(claim)
     }
 
     /// Notifies watchers and logs a warning, once, if the soft deadline has passed. Safe to call from any
@@ -97,18 +95,21 @@ impl SharedState {
         if self.claim.load().as_ref().is_none_or(|claim| claim.is_before_soft_deadline(now.at)) {
             return;
         }
-        self.update(|view| {
-            if let Some(&claim) = view.claim.as_deref().filter(|claim| !claim.is_before_soft_deadline(now.at))
-                && !std::mem::replace(&mut view.observations.is_jeopardy_reported, true)
-            {
-                self.publish(view, now, ElectionEventKind::Jeopardy, Some(claim.term), None);
-                self.log_jeopardy(view, &claim, now.at);
+        let unreported = self.update(|view| {
+            let claim = *view.claim.as_deref().filter(|claim| !claim.is_before_soft_deadline(now.at))?;
+            if std::mem::replace(&mut view.observations.is_jeopardy_reported, true) {
+                return None;
             }
+            self.publish(view, now, ElectionEventKind::Jeopardy, Some(claim.term), None);
+            Some(claim)
         });
+        self.log_jeopardy(unreported, now.at);
     }
 
-    fn log_jeopardy(&self, view: &ElectionView, claim: &Claim, now: Moment) {
-        if self.is_shedding_load(now) || view.work.is_stuck() {
+    /// Call this without the lock, because a log may block.
+    pub(super) fn log_jeopardy(&self, unreported: Option<Claim>, now: Moment) {
+        let Some(claim) = unreported else { return };
+        if self.is_shedding_load(now) || self.lock().work.is_stuck() {
             // The candidate skips renewals on purpose, and has already logged the reason.
             return;
         }
@@ -168,5 +169,38 @@ pub(super) fn latch_work_tried(view: &mut ElectionView, now: Moment) {
     let could_work = || view.has_reached_quorum && view.work.can_start_work() && !view.has_failed_work(now);
     if view.work.is_untried() && could_work() && !view.has_untried_work(now) {
         view.work.apply(WorkEvent::Tried, now);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+    use std::time::Duration;
+
+    use super::*;
+    use crate::{DriverHandle, ElectionReason};
+
+    #[test]
+    fn jeopardy_is_logged_without_the_lock() {
+        let reports: [fn(&DriverHandle, Now); 3] = [
+            DriverHandle::report_jeopardy,
+            |handle, now| handle.give_up(now, EndReason::Lapsed),
+            |handle, now| _ = handle.for_work().seal_past_soft_deadline(now),
+        ];
+        for report in reports {
+            let (ttl, elected) = (Duration::from_secs(10), quorate_host::clock::now());
+            let handle = DriverHandle::new(CandidateInfo::example("orders", ttl), elected);
+            handle.elected(elected, 7, elected.at.plus(ttl), ElectionReason::Vacant);
+
+            let unlocked_lines = Arc::new(AtomicUsize::new(0));
+            let (shared, lines) = (Arc::clone(&handle.shared), Arc::clone(&unlocked_lines));
+            let log = tracing_subscriber::fmt().with_writer(move || {
+                lines.fetch_add(shared.view.try_lock().is_ok().into(), Ordering::Relaxed);
+                std::io::sink()
+            });
+            let late = Now { at: elected.at.plus(ttl), ..elected };
+            tracing::subscriber::with_default(log.finish(), || report(&handle, late));
+            assert_eq!(unlocked_lines.load(Ordering::Relaxed), 1);
+        }
     }
 }
