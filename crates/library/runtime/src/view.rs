@@ -66,6 +66,12 @@ impl ElectionView {
         self.claim.as_deref().filter(|claim| claim.holds(now))
     }
 
+    /// Whether this candidate has been elected and has not withdrawn, even if its claim has expired since.
+    #[must_use]
+    pub fn has_claim(&self) -> bool {
+        self.claim.is_some()
+    }
+
     /// Whether this candidate leads at `now`.
     #[must_use]
     pub fn holds(&self, now: Moment) -> bool {

@@ -237,10 +237,10 @@ impl Rebalancer {
 }
 
 fn observed_state(entry: &SteeringEntry, me: MemberId, now: Moment) -> ObservedLeader {
-    if entry.handle.holds(now) {
+    let view = entry.handle.view();
+    if view.holds(now) {
         return ObservedLeader::Led(me);
     }
-    let view = entry.handle.view();
     let is_free = || !view.has_leader(now) && view.has_eligible_quorum();
     match view.leading_member(now) {
         Some((leader, _)) => ObservedLeader::Led(leader),

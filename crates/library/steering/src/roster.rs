@@ -337,7 +337,7 @@ mod tests {
             claim("successor", 15, 3, None),
         ];
         let silent = candidates_by_priority(&[notes]).into_iter().filter(|one| one.silent_ms.is_some());
-        assert_eq!(Vec::from_iter(silent.map(|one| one.id)), ["crashed"]);
+        assert_eq!(silent.map(|one| one.id).collect::<Vec<_>>(), ["crashed"]);
     }
 
     #[test]

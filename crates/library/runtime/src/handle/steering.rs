@@ -51,7 +51,7 @@ impl SteeringHandle {
 
     /// Sets the history that the election's status reports.
     pub fn set_history(&self, history: Vec<HistoryEntry>) {
-        self.shared.update(|view| view.steering.history = history);
+        self.shared.update(|view| view.steering.history = history.into());
     }
 
     /// Sets the changes of leader that the metrics report.

@@ -51,6 +51,7 @@ impl Serialize for WallTime {
 impl<'de> Deserialize<'de> for WallTime {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let time: Timestamp = String::deserialize(from)?.parse().map_err(de::Error::custom)?;
-        time.as_millisecond().try_into().map(Self).map_err(de::Error::custom)
+        // A leader whose clock was never set may have worked out a time before 1970.
+        Ok(Self(time.as_millisecond().try_into().unwrap_or(0)))
     }
 }

@@ -1,5 +1,6 @@
 //! The part of a view that concerns pauses, handovers and history.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{Moment, Term};
@@ -20,8 +21,8 @@ pub struct SteeringState {
     pub pause: Option<Pause>,
     /// The latest pauses that this candidate saw end, oldest first. `until` is when each one ended.
     pub past_pauses: Box<[Pause]>,
-    /// The history as last read from the voters, oldest first.
-    pub history: Vec<HistoryEntry>,
+    /// The history as last read from the voters, oldest first. Shared, so that a copy of the view stays cheap.
+    pub history: Arc<[HistoryEntry]>,
     pub(crate) other_clusters: OtherClusterCandidates,
     /// A term, and how long the election had no leader before that term.
     pub(crate) gap: Option<(Term, Duration)>,

@@ -201,7 +201,7 @@ pub(super) fn elections(name: &str, limit: usize) -> ElectionSet {
 fn is_held_by_other(handle: &ElectionHandle, now: Moment) -> bool {
     let view = handle.view();
     let has_holder = || view.has_leader(now) || view.wait().is_some_and(|wait| wait.holder.is_some());
-    handle.claim().is_none() && (view.is_taken() || has_holder())
+    !view.has_claim() && (view.is_taken() || has_holder())
 }
 
 impl SlotsBuilder {

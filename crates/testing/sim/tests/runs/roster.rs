@@ -9,7 +9,9 @@ use super::*;
 /// The candidates that `quorate status` marks as silent.
 async fn silent_candidates(world: &Arc<World>) -> Vec<String> {
     result_of(world, OPERATOR_HOST, async |process| {
-        let StatusReport::One(report) = ElectionPoller::new(&config(&process)).poll().await else { panic!() };
+        let StatusReport::One(report) = ElectionPoller::new(&config(&process)).poll().await else {
+            unreachable!("one election is configured")
+        };
         report.candidates.into_iter().filter(|one| one.silent_ms.is_some()).map(|one| one.identity).collect()
     })
     .await

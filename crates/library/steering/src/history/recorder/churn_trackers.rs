@@ -82,7 +82,7 @@ impl ChurnTrackers {
             if handles.iter().any(|handle| handle.holds(now)) {
                 amendments.extend(tracker.take_tenures_to_rewrite(&stored));
             } else {
-                show_rollout_findings(tracker, stored, handles);
+                show_rollout_findings(tracker, &stored, handles);
             }
         }
 
@@ -92,12 +92,13 @@ impl ChurnTrackers {
 
 /// Amends the history in a standby's status as the leader amends it at the voters. A standby would read that
 /// only after the next change of leader, and until then show a stop as undecided that its own metrics count.
-fn show_rollout_findings(tracker: &ChurnTracker, mut history: Vec<HistoryEntry>, handles: &[SteeringHandle]) {
-    let findings = tracker.with_new_findings(&history);
+fn show_rollout_findings(tracker: &ChurnTracker, stored: &[HistoryEntry], handles: &[SteeringHandle]) {
+    let findings = tracker.with_new_findings(stored);
     if findings.is_empty() {
         return;
     }
 
+    let mut history = stored.to_vec();
     for finding in findings {
         if let Some(tenure) = history.iter_mut().find(|tenure| tenure.term == finding.term) {
             *tenure = finding;
