@@ -1,5 +1,6 @@
-//! All series of `/metrics`. Elections report events as they happen. Most gauges are computed from one view
-//! of each election and the time of the scrape, so a stuck election cannot report that it leads.
+//! All series of `/metrics`. Elections report events as they happen. Most gauges are computed from the
+//! elections' views and the time of the scrape, so a stuck election cannot report that it leads. A scrape
+//! holds one view at a time: thousands of elections would otherwise copy their state when they renew.
 //!
 //! Labels other than names have closed lists of values. Every family exists from the start with 0, on
 //! standbys, too. Elections of a set share most series. A test compares docs/reference/metrics.md with the
@@ -94,11 +95,9 @@ impl Metrics {
 
     fn gather(&self, elections: &[ElectionHandle]) -> Result<Vec<MetricFamily>, prometheus::Error> {
         let now = clock::now();
-        let elections = &elections.iter().map(ElectionHandle::view).collect::<Vec<_>>();
         self.series.update_gauges(elections, now);
-        let idle_polls = self.idle_poll_handle.as_ref().map(ElectionHandle::view);
-        if let Some(view) = elections.first().or(idle_polls.as_ref()) {
-            self.series.update_voter_gauges(&self.families, view, now);
+        if let Some(handle) = elections.first().or(self.idle_poll_handle.as_ref()) {
+            self.series.update_voter_gauges(&self.families, &handle.view(), now);
         }
         // Keep the lock while gathering, because a concurrent scrape removes and recreates the series of
         // churn.

@@ -4,14 +4,13 @@
 //! exists only while it has a change to show, except for rank 1 of the whole set.
 
 use std::cmp::Reverse;
-use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::Now;
 
 use super::families::Families;
 use super::series::MetricResult;
-use crate::{CountedChange, ElectionView};
+use crate::{CountedChange, ElectionHandle};
 
 /// How long a change is exported, and so the longest window that one scrape covers.
 const MAX_AGE: Duration = Duration::from_hours(24);
@@ -26,19 +25,20 @@ const MAX_SHARD_SERIES: usize = 500;
 pub(super) fn update_gauges(
     families: &Families,
     name: &str,
-    elections: &[Arc<ElectionView>],
+    elections: &[ElectionHandle],
     is_named: bool,
     now: Now,
 ) -> MetricResult<()> {
     let since = Duration::from_micros(now.wall_us).saturating_sub(MAX_AGE);
-    let is_single = matches!(elections, [only] if only.info.election == name);
+    let is_single = matches!(elections, [only] if only.candidate_info().election == name);
 
     let mut counted = vec![Duration::ZERO];
     let mut ignored = vec![Duration::ZERO];
     let mut shard_changes = Vec::new();
     let mut latest_term = 0;
-    for view in elections {
-        let mut changes: Vec<_> = view.steering.changes().filter(|change| change.at > since).collect();
+    for handle in elections {
+        let mut changes: Vec<_> =
+            handle.view().steering.changes().filter(|change| change.at > since).collect();
         changes.sort_unstable_by_key(|change| Reverse(change.at));
         let (churn, others): (Vec<_>, Vec<_>) = changes.into_iter().partition(|change| change.is_churn);
         keep_latest(&mut counted, &churn);
@@ -47,7 +47,7 @@ pub(super) fn update_gauges(
         if is_single {
             latest_term = churn.first().map_or(0, |change| change.term);
         } else if is_named {
-            let shard = view.info.election.as_str();
+            let shard = handle.candidate_info().election.as_str();
             shard_changes.extend(churn.iter().zip(1_usize..).map(|(change, rank)| (shard, rank, change.at)));
         }
     }

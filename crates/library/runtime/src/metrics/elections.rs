@@ -4,7 +4,6 @@
 //! series per election. The series of an election that leaves the set are removed.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use prometheus::{Gauge, GaugeVec};
@@ -14,7 +13,7 @@ use quorate_redis::without_slot;
 use super::churn;
 use super::families::Families;
 use super::series::{MetricResult, bool_value};
-use crate::{CandidateInfo, ElectionView, Phase};
+use crate::{CandidateInfo, ElectionHandle, ElectionView, Phase};
 
 pub(super) struct ElectionSeries {
     /// The name of the set, or of the single election.
@@ -76,23 +75,24 @@ impl ElectionSeries {
     pub(super) fn update_gauges(
         &mut self,
         families: &Families,
-        elections: &[Arc<ElectionView>],
+        elections: &[ElectionHandle],
         now: Now,
     ) -> MetricResult<()> {
         let is_named = elections.len() <= self.max_elections_with_own_series;
         churn::update_gauges(families, &self.name, elections, is_named, now)?;
 
         let mut before = std::mem::take(&mut self.last_scrape);
-        let led = elections.iter().filter(|view| view.holds(now.at)).count();
+        let led = elections.iter().filter(|handle| handle.holds(now.at)).count();
         // `exec --limit` is an upper bound, so a process that holds a slot does not count free slots as
         // leaderless.
-        let has_slot = led > 0 && elections.iter().any(|view| is_extra_slot(view));
+        let has_slot = led > 0 && elections.iter().any(is_extra_slot);
 
+        let views = || elections.iter().map(ElectionHandle::view);
         let mut leaderless = 0;
         let mut highest_term = None;
         let mut longest_leaderless = Duration::ZERO;
 
-        for view in elections {
+        for view in views() {
             let name = &view.info.election;
             let mut last_scrape = before.remove(name).unwrap_or_default();
             if is_named && last_scrape.per_election.is_none() {
@@ -113,7 +113,7 @@ impl ElectionSeries {
             }
 
             if let Some(per_election) = &last_scrape.per_election {
-                per_election.update_gauges(view, term, now.at);
+                per_election.update_gauges(&view, term, now.at);
                 per_election.observed_leader.set(bool_value(is_led));
             }
             self.last_scrape.insert(name.clone(), last_scrape);
@@ -126,15 +126,15 @@ impl ElectionSeries {
         self.size.set(count(elections.len()));
         self.led.set(count(led));
         self.highest_term.set(term_value(highest_term));
-        self.able.set(count(elections.iter().filter(|view| can_lead(view, now.at)).count()));
+        self.able.set(count(views().filter(|view| can_lead(view, now.at)).count()));
 
         // An agent may also have elections that only its own cluster takes part in.
-        let elsewhere = elections.iter().map(|view| view.steering.other_clusters);
+        let elsewhere = views().map(|view| view.steering.other_clusters);
         let elsewhere = elsewhere.max_by_key(|count| (count.able, count.unable)).unwrap_or_default();
         self.able_elsewhere.set(elsewhere.able.into());
         self.unable_elsewhere.set(elsewhere.unable.into());
 
-        self.reserved.set(count(elections.iter().filter(|view| view.is_reserved(now.at)).count()));
+        self.reserved.set(count(views().filter(|view| view.is_reserved(now.at)).count()));
         self.leaderless.set(count(leaderless));
         self.leaderless_time.set(longest_leaderless.as_secs_f64());
         Ok(())
@@ -180,8 +180,8 @@ fn term_value(term: Option<u64>) -> f64 {
     term.map_or(0.0, |term| term as f64)
 }
 
-fn is_extra_slot(view: &ElectionView) -> bool {
-    let name = view.info.election.as_str();
+fn is_extra_slot(handle: &ElectionHandle) -> bool {
+    let name = handle.candidate_info().election.as_str();
     without_slot(name) != name
 }
 

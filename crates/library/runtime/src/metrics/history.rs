@@ -3,14 +3,13 @@
 //! A counter would lose a crash that ends its process before any scrape. The history at the voters outlasts
 //! all processes, and each candidate already has a copy, so a scrape sends no request.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use prometheus::{Gauge, GaugeVec};
 
 use super::families::Families;
 use super::series::MetricResult;
-use crate::{ElectionView, Ending, EndingKind, HistoryEntry};
+use crate::{ElectionHandle, Ending, EndingKind, HistoryEntry};
 
 /// How many of the latest unplanned changes of leader have a series. The voters keep ten leaderships of each
 /// election of a set.
@@ -40,9 +39,9 @@ impl HistorySeries {
     /// Updates the series. For a set, series N shows the latest time at which any election had its Nth most
     /// recent change. The number of series within the alert's window is then the count of the election that
     /// changed most often, and a crash that moves many elections counts once.
-    pub(super) fn update_gauges(&self, elections: &[Arc<ElectionView>]) {
+    pub(super) fn update_gauges(&self, elections: &[ElectionHandle]) {
         let mut latest = RecentEventTimes::default();
-        for view in elections {
+        for view in elections.iter().map(ElectionHandle::view) {
             let times = unplanned_ends(&view.steering.history, view.info.ttl);
             for (latest, time) in latest.iter_mut().zip(times) {
                 *latest = latest.max(time);
@@ -50,7 +49,9 @@ impl HistorySeries {
         }
         set_ranks(&self.unplanned_changes, latest);
         let failures = match elections {
-            [only] => end_times(only.steering.history.iter().filter(|led| led.ended == Some(Ending::Failed))),
+            [only] => {
+                end_times(only.view().steering.history.iter().filter(|led| led.ended == Some(Ending::Failed)))
+            }
             _ => RecentEventTimes::default(),
         };
         set_ranks(&self.failures, failures);

@@ -1,7 +1,6 @@
 //! The series of a single election, or the shared series of a set. Each is looked up once, so that counting
 //! cannot fail.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use prometheus::{Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec};
@@ -13,9 +12,10 @@ use super::history::HistorySeries;
 use super::timed_counter::TimestampedCounter;
 use super::work::WorkSeries;
 use crate::{
-    AttemptResult, CandidateInfo, END_REASONS, ElectionReason, ElectionView, ForeignKey, InertReason,
-    MetricEvent, MetricsSink, OperationKind, Pause, PublisherErrorKind, PublisherName, VoterChangeStage,
-    VoterErrorKind, VoterStanding, WorkEnd, end_reason_str, reset_kind_str, shared_node, voter_change,
+    AttemptResult, CandidateInfo, END_REASONS, ElectionHandle, ElectionReason, ElectionView, ForeignKey,
+    InertReason, MetricEvent, MetricsSink, OperationKind, Pause, PublisherErrorKind, PublisherName,
+    VoterChangeStage, VoterErrorKind, VoterStanding, WorkEnd, end_reason_str, reset_kind_str, shared_node,
+    voter_change,
 };
 
 const RESETS: [ResetKind; 3] = [ResetKind::First, ResetKind::Forgotten, ResetKind::Unreadable];
@@ -152,7 +152,7 @@ impl Series {
 
     /// Updates the gauges from the state of `elections`. For a set, a gauge shows the worst value of any
     /// election.
-    pub(super) fn update_gauges(&self, elections: &[Arc<ElectionView>], now: Now) {
+    pub(super) fn update_gauges(&self, elections: &[ElectionHandle], now: Now) {
         self.work.update_gauges(elections, now.at);
         self.history.update_gauges(elections);
         self.voter_count.set(count_value(self.info.voters.list().active_voters().len()));
@@ -161,16 +161,17 @@ impl Series {
         self.voter_change
             .iter()
             .for_each(|(stage, series)| series.set(bool_value(current_stage == Some(*stage))));
-        let led = || elections.iter().filter(|view| view.holds(now.at));
+        let views = || elections.iter().map(ElectionHandle::view);
+        let led = || views().filter(|view| view.holds(now.at));
         let validity = led().map(|view| view.remaining(now.at)).min();
         self.validity_remaining.set(validity.unwrap_or_default().as_secs_f64());
         let held = led().map(|view| view.voters_held(now.at)).min();
         self.voters_held.set(count_value(held.unwrap_or_default()));
-        let inert_reason: Vec<_> = elections.iter().filter_map(|view| view.inert_reason()).collect();
+        let inert_reason: Vec<_> = views().filter_map(|view| view.inert_reason()).collect();
         self.inert.iter().for_each(|(why, series)| series.set(bool_value(inert_reason.contains(why))));
-        let pauses: Vec<_> = elections.iter().filter_map(|view| view.steering.pause.as_ref()).collect();
+        let pauses: Vec<_> = views().filter_map(|view| view.steering.pause.clone()).collect();
         self.paused.set(bool_value(!pauses.is_empty()));
-        self.paused_until.set(pauses.into_iter().map(Pause::until_seconds).fold(0.0, f64::max));
+        self.paused_until.set(pauses.iter().map(Pause::until_seconds).fold(0.0, f64::max));
     }
 
     /// Updates the voters' gauges from one election, because all elections share the voters.

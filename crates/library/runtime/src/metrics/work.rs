@@ -1,14 +1,12 @@
 //! The series about the work of a candidate with a command.
 
-use std::sync::Arc;
-
 use prometheus::Gauge;
 use quorate_proto::Moment;
 
 use super::elections::count;
 use super::families::Families;
 use super::series::{MetricResult, bool_value};
-use crate::{ElectionView, WorkState};
+use crate::{ElectionHandle, WorkState};
 
 pub(super) struct WorkSeries {
     states: Vec<(WorkState, Gauge)>,
@@ -32,17 +30,19 @@ impl WorkSeries {
         self.revision_failed.set(bool_value(has_failed));
     }
 
-    pub(super) fn update_gauges(&self, elections: &[Arc<ElectionView>], now: Moment) {
-        let states: Vec<_> = elections.iter().filter_map(|view| view.work_state(now)).collect();
+    pub(super) fn update_gauges(&self, elections: &[ElectionHandle], now: Moment) {
+        let read = |handle: &ElectionHandle| {
+            let view = handle.view();
+            let (state, lasted) = view.work_state_and_duration(now)?;
+            // An alert pages for the time without ready work, and a start that the health check allows is no fault.
+            let is_allowed = state == WorkState::Starting && lasted < view.work.start_allowance();
+            Some((state, (state != WorkState::Ready && !is_allowed).then_some(lasted)))
+        };
+        let states: Vec<_> = elections.iter().filter_map(read).collect();
         for (state, series) in &self.states {
-            series.set(count(states.iter().filter(|one| *one == state).count()));
+            series.set(count(states.iter().filter(|(one, _)| one == state).count()));
         }
-        let not_ready = elections.iter().filter_map(|view| match view.work_state_and_duration(now)? {
-            (WorkState::Ready, _) => None,
-            // An alert pages for this series, and a start that the health check allows is no fault.
-            (WorkState::Starting, lasted) if lasted < view.work.start_allowance() => None,
-            (_, lasted) => Some(lasted),
-        });
+        let not_ready = states.iter().filter_map(|(_, lasted)| *lasted);
         self.not_ready.set(not_ready.max().unwrap_or_default().as_secs_f64());
     }
 }
