@@ -26,8 +26,9 @@ FULL ?=
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
 PROFILE ?= release
 BUILT = target/$(patsubst dev,debug,$(PROFILE))
-# An unoptimised program shares its compiled dependencies with the tests.
-DEV_FEATURES = --features quorate/test-features
+# An unoptimised program shares its compiled dependencies with the tests. With `quorate/` before the feature, cargo would give it
+# only to the package's dev-dependency on itself.
+DEV_FEATURES = --features test-features
 PROFILE_OPTIONS = --profile '$(PROFILE)' $(if $(filter dev,$(PROFILE)),$(DEV_FEATURES))
 BUILD = cargo build --locked $(DEV_FEATURES)
 SAY_IF_UNOPTIMISED = [ '$(PROFILE)' != dev ] || \
@@ -40,7 +41,7 @@ FULL_STAGES = test-servers check-macos test-release test-proof spin
 CARGO_TEST = cargo test --locked
 # With `--package`, cargo would choose other features for the dependencies, and compile them again. This second package has nothing
 # to test, and brings the features of the program.
-ONE_CRATE = --package bench-quorate $(DEV_FEATURES)
+ONE_CRATE = --package bench-quorate --features quorate/test-features
 SIM_TESTS = --package quorate-sim $(ONE_CRATE) --tests
 BOUNDED = scripts/bounded.sh $(TEST_LIMIT)
 # A shell's background job ignores SIGINT and SIGQUIT, and so would all processes of the tests.

@@ -20,7 +20,9 @@ fn names(packages: &BTreeSet<String>) -> BTreeSet<&str> {
 
 #[test]
 fn test_build_reuses_demo_dependencies() {
-    let changed = &packages(&["--edges=no-dev", "--features=test-features"]) - &packages(&[]);
+    let mut makefile = include_str!("../../Makefile").lines();
+    let features = makefile.find_map(|line| line.strip_prefix("DEV_FEATURES = --features ")).unwrap();
+    let changed = &packages(&["--edges=no-dev", "--features", features]) - &packages(&[]);
     // The first has that feature. The other two get planted bugs, which the demo's program must not have.
     assert_eq!(
         Vec::from_iter(names(&changed)),
