@@ -97,8 +97,8 @@ pub(super) fn describe_plan(config: &Config, reset: &Reset) -> String {
     if !incomplete.is_empty() {
         let _ = writeln!(
             text,
-            "Other elections cannot be listed at {} (missing ACL permissions: +hscan +scan), so any write to \
-             these servers counts as a change.",
+            "Other elections cannot be listed at {} (that needs the ACL permissions +hscan +scan), so any \
+             write to these servers counts as a change.",
             join_names(&incomplete)
         );
     }
