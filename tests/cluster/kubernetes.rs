@@ -144,6 +144,15 @@ impl TestNamespace {
         listed["items"].as_array().unwrap().iter().filter(stays).cloned().collect()
     }
 
+    /// The ids of the containers in the pods that match the selector. A restart gives a container a new id.
+    pub fn container_ids(&self, selector: &str) -> String {
+        // With `..containerID`, the order would change from call to call.
+        let output = "--output=jsonpath={.items[*].status.containerStatuses[*].containerID}";
+        let ids = self.kubectl_stdout(&["get", "pods", "--selector", selector, output]);
+        assert!(!ids.is_empty(), "no container matches {selector}");
+        ids
+    }
+
     /// Saves objects, events and full logs. A local cluster also has the logs of deleted pods, and of its components.
     fn keep_logs(&self) {
         let folder = quorate_testkit::logs::folder();

@@ -40,7 +40,8 @@ impl Pipeline<'_> {
             "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "billing"},
             "spec": {"replicas": 2, "selector": {"matchLabels": {"app": "billing"}}, "template": template},
         });
-        let service: Value = serde_yaml::from_str(&blocks(GUIDE, "yaml")[0]).unwrap();
+        let manifest = blocks(GUIDE, "yaml").into_iter().find(|block| block.contains("kind: Service"));
+        let service: Value = serde_yaml::from_str(&manifest.unwrap()).unwrap();
         self.terminal.run(&format!(
             "echo '{deployment} {service}' | quorate inject --release leader --traffic leader {flags} | kubectl apply -f -"
         ));

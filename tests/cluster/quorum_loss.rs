@@ -25,11 +25,8 @@ fn pods_are_unready_without_voters_and_lead_again_after_their_return() {
             pods.len() == 3 && pods.iter().filter(|pod| is_ready(pod)).count() == count
         });
     };
-    let containers = || {
-        terminal.run(&format!("kubectl get pods --selector {BILLING} --output 'jsonpath={{..containerID}}'"))
-    };
     await_ready("all pods are Ready", 3);
-    let first_containers = containers();
+    let first_containers = namespace.container_ids(BILLING);
 
     // These voters are killed after a second. Bundled voters would wait for each other, and keep the leader.
     let begun = boot_time();
@@ -44,5 +41,5 @@ fn pods_are_unready_without_voters_and_lead_again_after_their_return() {
     println!("measured: the work runs {:.0?} after the start of the voters", since(begun));
     await_ready("all pods are Ready again", 3);
     work_log.assert_one_at_a_time();
-    assert_eq!(containers(), first_containers, "no container was restarted");
+    assert_eq!(namespace.container_ids(BILLING), first_containers, "no container was restarted");
 }

@@ -26,9 +26,7 @@ fn start_work<'a>(terminal: &Terminal, namespace: &'a TestNamespace) -> WorkLog<
 /// Changes the password by a command, and replaces the leader at once. No voter may restart.
 fn change_password(terminal: &Terminal, work_log: &WorkLog<'_>, command: &str) {
     let password = || work_log.namespace.get(&["secret/leader-quorate-voters"])["data"]["password"].clone();
-    let containers = || {
-        terminal.run(&format!("kubectl get pods --selector {VOTERS} --output 'jsonpath={{..containerID}}'"))
-    };
+    let containers = || work_log.namespace.container_ids(VOTERS);
     let former_password = password();
     let former_containers = containers();
     let (term, pod) = work_log.await_term_after(0);
