@@ -10,7 +10,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::{Ballot, Instance, Moment, Observation, RecordLocation, Term, VoterIndex, VoterSet};
+use quorate_proto::{
+    Ballot, Instance, LeaseKey, Moment, Observation, RecordLocation, Term, VoterIndex, VoterSet,
+};
 use quorate_redis::{CrashedLeader, VoterLists};
 
 use super::metrics_sink::ElectionReason;
@@ -126,6 +128,19 @@ pub(super) struct ObservedRecord<'a> {
     pub(super) received: Moment,
     /// Whether the holder has changed the record since the voter's previous response.
     pub(super) renewed: bool,
+}
+
+impl ObservedRecord<'_> {
+    /// The time of the renewal that the record shows. That is the time of the response, unless the lease key
+    /// proves that the renewal is old, as at a voter that was out of reach.
+    fn renewed_at(&self, ttl: Duration) -> Moment {
+        let age = match self.observation.key {
+            LeaseKey::Free => ttl,
+            LeaseKey::Holders { left } => ttl.saturating_sub(left),
+            LeaseKey::Foreign { .. } => Duration::ZERO,
+        };
+        if age < ttl / HANDOVER_TTL_DIVISOR { self.received } else { self.received.minus(age) }
+    }
 }
 
 /// Tracks the previous leader, to report how and when its leadership ended.
@@ -259,10 +274,11 @@ impl Predecessor {
         if record.released && !has_lapsed {
             self.released(voter, received);
         } else if renewed && !record.released {
-            (seen.last_seen_alive, seen.was_seen_alive) = (seen.last_seen_alive.latest(received), true);
+            let renewed_at = poll.renewed_at(seen.ttl);
+            (seen.last_seen_alive, seen.was_seen_alive) = (seen.last_seen_alive.latest(renewed_at), true);
             seen.renewed_voters.insert(voter);
             if self.voters.list().is_quorum(seen.renewed_voters) {
-                seen.last_quorum_renewal = received;
+                seen.last_quorum_renewal = seen.last_quorum_renewal.latest(renewed_at);
                 seen.renewed_voters = VoterSet::default();
             }
             // The leader still renews, so the notification was not about its release.
@@ -405,6 +421,7 @@ mod tests {
             seen: Compared { instance, version, holder: Some(holder), released },
             term: 1,
             ttl: Some(TTL),
+            key: if released { LeaseKey::Free } else { LeaseKey::Holders { left: TTL } },
             ..Observation::without_record(Memory { has_floor: true, ..Memory::new(instance) }, run)
         }
     }
@@ -454,6 +471,22 @@ mod tests {
                 observe_other_leader(&mut predecessor, 1, second, released, true);
             }
             assert_eq!(predecessor.succession(at(16)), Succession::Expired(7));
+        }
+    }
+
+    #[test]
+    fn old_renewal_at_returning_voter_does_not_shorten_outage() {
+        for (second, key) in [(8, LeaseKey::Holders { left: TTL / 5 }), (10, LeaseKey::Free)] {
+            let mut predecessor = predecessor();
+            observe_other_leader(&mut predecessor, 0, 0, false, true);
+            predecessor.set_term(7);
+            let observation = &Observation { key, ..observation(RecordLocation::Memory, 1, OTHER, false) };
+            let poll = ObservedRecord { voter: 1, observation, received: at(second), renewed: true };
+            predecessor.observed(Some(OTHER), poll);
+
+            assert_eq!(predecessor.succession(at(11)), Succession::Expired(7));
+            let outcome = predecessor.take_outcome(at(11));
+            assert_eq!(outcome, (ElectionReason::Expired, Some(Duration::from_secs(11))));
         }
     }
 

@@ -103,3 +103,16 @@ fn crash_while_renewing_at_minority_counts_as_churn() {
         sleep(4 * TTL).await;
     });
 }
+
+/// The standby has seen the last renewal at only one voter. Another voter shows that renewal 7 s after the crash.
+#[test]
+fn crash_counts_as_churn_although_returning_voter_shows_old_renewal() {
+    assert_churn(1, async |world| {
+        leader_and_standbys(world, 1).await;
+        break_links(world, links(0, Some(1)), LinkFault::Reset, NEVER);
+        break_links(world, links(1, Some(2)), LinkFault::Reset, TTL / 2 + TTL * 7 / 10);
+        sleep(TTL / 2).await;
+        Fault::Kill(0).inject(world, MS);
+        sleep(4 * TTL).await;
+    });
+}
