@@ -59,7 +59,8 @@ fn must_hold(history: &History, tenure: &Tenure, at: Duration) -> bool {
         || must_recover(history, tenure, at)
 }
 
-/// Whether the only recent fault is one brief restart of the only voter, after the lease had begun.
+/// Whether the only recent fault is one brief restart of the only voter, after the lease had begun, and the
+/// holder's address still leads to that server.
 fn must_recover(history: &History, tenure: &Tenure, at: Duration) -> bool {
     // Includes `at`, because a connection that is reset fails its request in the same instant.
     let recently = at.saturating_sub(history.ttl)..at + Duration::from_nanos(1);
@@ -71,6 +72,7 @@ fn must_recover(history: &History, tenure: &Tenure, at: Duration) -> bool {
     history.present_voters.len() == 1
         && tenure.span.start < outage.start
         && length(outage) <= history.scaled(BRIEF_RESTART)
+        && history.side_of(tenure, 0).is_none_or(|side| history.leads_to(tenure.host, 0, side, outage))
 }
 
 /// A candidate that reaches a voter leaves no ballot there that it does not use.

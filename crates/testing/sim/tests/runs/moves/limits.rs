@@ -1,4 +1,4 @@
-//! The moves after which two holders work, and for how long.
+//! The moves after which two holders work, and for how long, or after which a holder stops.
 
 use quorate_sim::oracles::Oracle;
 
@@ -53,6 +53,20 @@ fn two_of_three_moved_voters_overlap_for_at_most_minute() {
         assert_eq!(workers(world), 1);
     });
     assert_overlap_within(&history, MINUTE);
+}
+
+/// After the restart, the holder's new connection leads to another server.
+#[test]
+fn holder_on_former_server_does_not_survive_its_restart() {
+    let history = run_checked(async |world| {
+        move_address(world, None, VOTER_JOIN_TIME + 2 * SECOND);
+        leader_and_standbys(world, 0).await;
+        sleep(2 * TTL).await;
+        Fault::VoterRestart(0, RestartData::Kept).inject(world, SECOND);
+        sleep(4 * TTL).await;
+    });
+    let losses: Vec<_> = history.tenures.iter().map(|tenure| tenure.loss.is_some()).collect();
+    assert_eq!(losses, [true, false]);
 }
 
 #[test]
