@@ -143,8 +143,8 @@ impl Gap<'_> {
         let Self { history, name, span, former, .. } = self;
         let deferral =
             LOWER_PRIORITY_DELAY * u32::from(history.priorities.values().any(|&priority| priority > 0));
-        let mut handover =
-            HANDOVER_LIMIT + deferral + SWITCHOVER_RESERVATION * u32::from(self.follows_unseen_trial());
+        let is_reserved = self.follows_unseen_trial() || self.awaits_deleted_pod();
+        let mut handover = HANDOVER_LIMIT + deferral + SWITCHOVER_RESERVATION * u32::from(is_reserved);
         let mut failover = FAILOVER_LIMIT + deferral;
         // Both take longer in a set whose members change meanwhile.
         if let Some(former) = former.filter(|_| history.is_set) {
@@ -181,6 +181,18 @@ impl Gap<'_> {
         !was_proven
             && before.revision != trial.revision
             && starts.all(|start| !watcher.is_healthy(&(start..start + history.scaled(TERM_SETTLE_TIME))))
+    }
+
+    /// Whether a pod has handed over, and another pod was deleted during an outage. The deleted pod cannot
+    /// withdraw its request for a trial, and looks like one that has yet to reconnect.
+    fn awaits_deleted_pod(&self) -> bool {
+        let Self { history, former, .. } = *self;
+        let is_during_outage = |&deleted: &Duration| {
+            self.span.contains(&deleted)
+                && !Health::of_all(history).has_majority(&(deleted..deleted + Duration::from_nanos(1)))
+        };
+        former.is_some_and(|former| former.revision.is_some() && former.loss.is_none() && !former.is_shutdown)
+            && history.replaced.values().any(is_during_outage)
     }
 
     fn applies(&self, oracle: Oracle, window: &Span) -> bool {

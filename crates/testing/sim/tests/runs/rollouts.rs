@@ -139,6 +139,22 @@ fn concurrent_trial_requests_cause_one_trial() {
     }
 }
 
+/// The pod cannot withdraw its request, so the former leader leaves the name to that pod for a while.
+#[test]
+fn proven_revision_leads_again_after_trial_pod_is_deleted_during_outage() {
+    assert_led_by(&[0, 0], async |world| {
+        let mut deployment = install_deployment(world, 1, Strategy::Default).await;
+        deployment.roll_out(GOOD);
+        tokio::select! {
+            () = deployment.run(TTL) => panic!("no trial was requested"),
+            _ = world.network.next_request(Links::ALL, "release") => {}
+        }
+        break_links(world, Links::ALL, LinkFault::Reset, 2 * TTL);
+        deployment.roll_back(0);
+        deployment.run(4 * TTL).await;
+    });
+}
+
 #[test]
 fn proven_revision_leads_again_after_trial_during_outage() {
     assert_led_by(&[0, 1, 0], async |world| {
