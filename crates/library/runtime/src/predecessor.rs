@@ -27,6 +27,10 @@ const MAX_OWN_BALLOTS: usize = 16;
 /// because leaders renew at least twice per TTL.
 const HANDOVER_TTL_DIVISOR: u32 = 2;
 
+/// The TTL divided by this number is the longest interval of polls. So a regular poll sees a renewal within
+/// that time.
+const FRESH_RENEWAL_TTL_DIVISOR: u32 = 4;
+
 /// How the lease came free before a leadership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Succession {
@@ -57,9 +61,9 @@ struct PreviousLeader {
     /// Whether the leader was known to be running at `last_seen_alive`. If false, only its record was seen,
     /// which a crashed leader may have left behind.
     was_seen_alive: bool,
-    /// The id of each voter's data when the voter last showed the leader's record. The id changes if data is
-    /// lost.
-    records: BTreeMap<VoterIndex, Instance>,
+    /// The id of each voter's data when the voter last showed the leader's record, and when that was. The id
+    /// changes if data is lost.
+    records: BTreeMap<VoterIndex, (Instance, Moment)>,
     /// Whether a voter has cleaned up the leader's record, because the record was not renewed within its TTL.
     is_record_cleaned_up: bool,
     is_silence_logged: bool,
@@ -132,14 +136,18 @@ pub(super) struct ObservedRecord<'a> {
 
 impl ObservedRecord<'_> {
     /// The time of the renewal that the record shows. That is the time of the response, unless the lease key
-    /// proves that the renewal is old, as at a voter that was out of reach.
-    fn renewed_at(&self, ttl: Duration) -> Moment {
+    /// shows that the renewal is old, as at a voter that was out of reach. An evicted key looks old, too, so
+    /// the result is no earlier than the voter's `previous` response.
+    fn renewed_at(&self, ttl: Duration, previous: Option<Moment>) -> Moment {
         let age = match self.observation.key {
             LeaseKey::Free => ttl,
             LeaseKey::Holders { left } => ttl.saturating_sub(left),
             LeaseKey::Foreign { .. } => Duration::ZERO,
         };
-        if age < ttl / HANDOVER_TTL_DIVISOR { self.received } else { self.received.minus(age) }
+        if age < ttl / FRESH_RENEWAL_TTL_DIVISOR {
+            return self.received;
+        }
+        self.received.minus(age).latest(previous.unwrap_or_default())
     }
 }
 
@@ -250,7 +258,8 @@ impl Predecessor {
         }
 
         let instance = observation.memory.instance;
-        if record.released && record.holder.is_none() && seen.records.get(&voter) == Some(&instance) {
+        let (former_instance, previous_response) = seen.records.get(&voter).copied().unzip();
+        if record.released && record.holder.is_none() && former_instance == Some(instance) {
             // The record was cleaned up after expiry: a release would have kept the holder's ballot.
             seen.is_record_cleaned_up = true;
             return;
@@ -259,14 +268,13 @@ impl Predecessor {
         let is_leaders_record = record.holder == Some(seen.ballot);
         // A record that has vanished without a data loss was removed after its release or expiry. Ignore the
         // holder in that case: without a record, the voter reports a summary that several elections share.
-        let is_removed =
-            observation.location == RecordLocation::Nowhere && seen.records.get(&voter) == Some(&instance);
+        let is_removed = observation.location == RecordLocation::Nowhere && former_instance == Some(instance);
         if !is_leaders_record && !is_removed {
             return;
         }
 
         if observation.location != RecordLocation::Nowhere {
-            seen.records.insert(voter, instance);
+            seen.records.insert(voter, (instance, received));
             seen.ttl = observation.ttl.unwrap_or(self.ttl);
         }
 
@@ -274,7 +282,7 @@ impl Predecessor {
         if record.released && !has_lapsed {
             self.released(voter, received);
         } else if renewed && !record.released {
-            let renewed_at = poll.renewed_at(seen.ttl);
+            let renewed_at = poll.renewed_at(seen.ttl, previous_response);
             (seen.last_seen_alive, seen.was_seen_alive) = (seen.last_seen_alive.latest(renewed_at), true);
             seen.renewed_voters.insert(voter);
             if self.voters.list().is_quorum(seen.renewed_voters) {
@@ -476,7 +484,8 @@ mod tests {
 
     #[test]
     fn old_renewal_at_returning_voter_does_not_shorten_outage() {
-        for (second, key) in [(8, LeaseKey::Holders { left: TTL / 5 }), (10, LeaseKey::Free)] {
+        let left = |seconds| LeaseKey::Holders { left: Duration::from_secs(seconds) };
+        for (second, key) in [(4, left(6)), (8, left(2)), (10, LeaseKey::Free)] {
             let mut predecessor = predecessor();
             observe_other_leader(&mut predecessor, 0, 0, false, true);
             predecessor.set_term(7);
@@ -488,6 +497,18 @@ mod tests {
             let outcome = predecessor.take_outcome(at(11));
             assert_eq!(outcome, (ElectionReason::Expired, Some(Duration::from_secs(11))));
         }
+    }
+
+    #[test]
+    fn leader_whose_lease_key_is_always_evicted_stays_alive() {
+        let mut predecessor = predecessor();
+        let key = LeaseKey::Free;
+        let observation = &Observation { key, ..observation(RecordLocation::Memory, 1, OTHER, false) };
+        for second in 0..=20 {
+            let poll = ObservedRecord { voter: 0, observation, received: at(second), renewed: true };
+            predecessor.observed(Some(OTHER), poll);
+        }
+        assert_eq!(predecessor.last_seen_alive(OTHER), Some(at(19)));
     }
 
     #[test]
