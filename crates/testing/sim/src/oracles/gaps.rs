@@ -183,16 +183,17 @@ impl Gap<'_> {
             && starts.all(|start| !watcher.is_healthy(&(start..start + history.scaled(TERM_SETTLE_TIME))))
     }
 
-    /// Whether a pod has handed over, and another pod was deleted during an outage. The deleted pod cannot
-    /// withdraw its request for a trial, and looks like one that has yet to reconnect.
+    /// Whether a pod has handed over, and a pod of another revision was deleted while it was cut off. The
+    /// deleted pod cannot withdraw its request for a trial, and looks like one that has yet to reconnect.
     fn awaits_deleted_pod(&self) -> bool {
         let Self { history, former, .. } = *self;
-        let is_during_outage = |&deleted: &Duration| {
-            self.span.contains(&deleted)
-                && !Health::of_all(history).has_majority(&(deleted..deleted + Duration::from_nanos(1)))
-        };
-        former.is_some_and(|former| former.revision.is_some() && former.loss.is_none() && !former.is_shutdown)
-            && history.replaced.values().any(is_during_outage)
+        let Some(former) = former.filter(|one| one.loss.is_none() && !one.is_shutdown) else { return false };
+        history.replaced.values().any(|pod| {
+            let instant = pod.at..pod.at + Duration::from_nanos(1);
+            self.span.contains(&pod.at)
+                && former.revision != Some(pod.revision)
+                && !Health::of_host(history, pod.host).has_majority(&instant)
+        })
     }
 
     fn applies(&self, oracle: Oracle, window: &Span) -> bool {
