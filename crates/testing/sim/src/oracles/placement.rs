@@ -49,10 +49,11 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
                         .get(&grant.process)
                         .is_some_and(|exit| exit.is_killed && grant.span.contains(&exit.at))
             });
-            // The first voter keeps the queue.
+            // The first voter keeps the queue. After a change of voters, that is the first of the new list.
+            let keepers = [0, history.present_voters.start];
             !has_crashed_holder
                 && !may_move_queue(history, &wait.span)
-                && Health::of_all(history).reaches(0, &waiting)
+                && keepers.into_iter().all(|voter| Health::of_all(history).reaches(voter, &waiting))
                 && Health::of_host(history, wait.host).is_healthy(&waiting)
         };
 
