@@ -6,9 +6,9 @@
 //! arrives or they fill a batch. A request whose caller has given up is not sent.
 //!
 //! Requests keep their order, because a release should not arrive before the grant that it undoes. A command
-//! may be overtaken only if the server has lost the scripts or turns out to be sharded, or if the connection
-//! is replaced meanwhile. If a release then overtakes its grant, this voter keeps an unused lease until that
-//! lease expires.
+//! is repeated if the server has lost the scripts or turns out to be sharded, and then includes the releases
+//! that may have overtaken it. If the connection is replaced, a release may still overtake its grant. This
+//! voter then keeps an unused lease until that lease expires.
 //!
 //! Each *lane* (a class of requests with similar timeouts) has a queue and limits of its own. If more
 //! requests wait than fit into a command, confirms and releases go first, and polls last: a late poll costs
@@ -34,7 +34,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::unconstrained;
 
-use self::queue::{Queue, QueuedRequest, is_multi_request};
+use self::queue::{Queue, QueuedRequest};
 use super::error::{VoterError, VoterErrorKind};
 use super::lanes::{Lane, PerLane};
 use super::voter_connection::VoterConnection;
@@ -67,6 +67,10 @@ struct QueueHandle {
 impl QueueHandle {
     fn lock(&self) -> MutexGuard<'_, Queue> {
         lock(self.connection.batches.0.get(self.lane))
+    }
+
+    async fn request(&self, scoped: &[Box<ScopedRequest>]) -> Result<Vec<String>, VoterError> {
+        self.connection.request(scoped, |ballot| self.lock().released_ballots.contains(&ballot)).await
     }
 }
 
@@ -103,7 +107,7 @@ impl VoterConnection {
         let (reply, starts_batch) = {
             let mut state = queue.lock();
             if let Operation::Release { ballot } = scoped.request.operation
-                && state.batches_in_flight > 0
+                && state.in_flight > 0
             {
                 if state.released_ballots.len() == MAX_RELEASED_BALLOTS {
                     state.released_ballots.drain(..MAX_RELEASED_BALLOTS / 2);
@@ -121,7 +125,7 @@ impl VoterConnection {
                 drop(state);
                 let unsent = SendOrderGuard(queue.clone());
                 return PendingReply::Unbatched(Box::pin(
-                    InFlightPermit::new(&queue, &[]).send_single(scoped, unsent),
+                    InFlightPermit::new(&queue).send_single(scoped, unsent),
                 ));
             }
 
@@ -139,7 +143,7 @@ impl VoterConnection {
         if starts_batch {
             // Spawn after unlocking: a runtime that is shutting down drops the task at once, and the drop
             // takes the same lock.
-            task::spawn(InFlightPermit::new(&queue, &[]).collect_and_send(SendOrderGuard(queue.clone())));
+            task::spawn(InFlightPermit::new(&queue).collect_and_send(SendOrderGuard(queue.clone())));
         }
         PendingReply::Waiting(reply)
     }
@@ -193,7 +197,7 @@ fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
         state.begin_sending();
         drop(state);
         runtime.spawn(task::bind_to_process(
-            InFlightPermit::new(queue, &batch).take(batch, SendOrderGuard(queue.clone())),
+            InFlightPermit::new(queue).take(batch, SendOrderGuard(queue.clone())),
         ));
     }
 }
@@ -201,8 +205,6 @@ fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
 /// A permit for one command in flight. Dropping the permit sends queued requests.
 struct InFlightPermit {
     queue: QueueHandle,
-    /// Whether the command has several requests, and so counts in [`Queue::batches_in_flight`].
-    is_multi_request: bool,
     /// Requests to send again, with the server's error.
     refused: Vec<(QueuedRequest, ScriptReply)>,
 }
@@ -219,22 +221,21 @@ impl Drop for SendOrderGuard {
 }
 
 impl InFlightPermit {
-    fn new(queue: &QueueHandle, batch: &[QueuedRequest]) -> Self {
-        Self { queue: queue.clone(), is_multi_request: is_multi_request(batch), refused: Vec::new() }
+    fn new(queue: &QueueHandle) -> Self {
+        Self { queue: queue.clone(), refused: Vec::new() }
     }
 
     async fn send_single(self, scoped: Box<ScopedRequest>, unsent: SendOrderGuard) -> ScriptReply {
-        let responses = submit(self.queue.connection.request(slice::from_ref(&scoped)), unsent).await?;
+        let responses = submit(self.queue.request(slice::from_ref(&scoped)), unsent).await?;
         let received = clock::now().at;
         self.queue.lock().last_response_at = Some(received);
         Ok((responses.into_iter().next().unwrap_or_default(), received))
     }
 
     /// Yields so that every ready task can queue its request, and then sends the batch.
-    async fn collect_and_send(mut self, unsent: SendOrderGuard) {
+    async fn collect_and_send(self, unsent: SendOrderGuard) {
         tokio::task::yield_now().await;
         let batch = self.queue.lock().next();
-        self.is_multi_request = is_multi_request(&batch);
         if !batch.is_empty() {
             self.take(batch, unsent).await;
         }
@@ -265,7 +266,7 @@ impl InFlightPermit {
             |reply: &ScriptReply| reply.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm);
         // Resend the requests one by one if a permission is missing. The server refuses the whole batch, even
         // if the permission concerns the keys of only one election.
-        let is_refused = self.is_multi_request && responses.iter().any(is_permission_error);
+        let is_refused = !is_sent_unbatched && scoped.len() > 1 && responses.iter().any(is_permission_error);
 
         for ((scoped, (timeout, reply_to)), reply) in scoped.into_iter().zip(callers).zip(responses) {
             if is_refused {
@@ -286,7 +287,7 @@ impl InFlightPermit {
         // Extend the timeout while the server is answering earlier commands, because it responds in order.
         let timeout_extension = || self.queue.lock().timeout_left_since_response(limit);
         let responses =
-            timeout::within(sent, sent, limit, pin!(connection.request(scoped)), timeout_extension).await;
+            timeout::within(sent, sent, limit, pin!(self.queue.request(scoped)), timeout_extension).await;
 
         let received = clock::now().at;
         if responses.is_err() {
@@ -317,13 +318,10 @@ impl Drop for InFlightPermit {
         let (cancelled, again): (Vec<_>, Vec<_>) =
             refused.into_iter().partition(|(waiting, _)| waiting.is_grant_of(&state.released_ballots));
         state.requeue(again.into_iter().map(|(waiting, _)| waiting));
-        if self.is_multi_request {
-            state.batches_in_flight -= 1;
-            if state.batches_in_flight == 0 {
-                state.released_ballots.clear();
-            }
-        }
         state.in_flight -= 1;
+        if state.in_flight == 0 {
+            state.released_ballots.clear();
+        }
         flush(&self.queue, state);
         for (waiting, reply) in cancelled {
             let _ = waiting.reply_to.send(reply);

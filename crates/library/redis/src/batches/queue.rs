@@ -48,10 +48,8 @@ pub(super) struct Queue {
     /// Whether the last command had several requests, and the round trip is short. If so, collecting requests
     /// until the next response arrives is cheaper than sending several small commands.
     pub(super) prefers_larger_batches: bool,
-    /// How many commands with several requests are under way.
-    pub(super) batches_in_flight: usize,
-    /// Ballots whose release was requested while commands with several requests were in flight. Their refused
-    /// grants are not resent.
+    /// Ballots whose release was requested while commands were in flight. If such a command is sent again, its
+    /// grants must not outlast these releases.
     pub(super) released_ballots: Vec<Ballot>,
 }
 
@@ -171,7 +169,6 @@ impl Queue {
             }
         }
 
-        self.batches_in_flight += usize::from(is_multi_request(&batch));
         batch
     }
 
@@ -183,10 +180,4 @@ impl Queue {
             .enumerate()
             .for_each(|(offset, waiting)| self.waiting.insert(place + offset, waiting));
     }
-}
-
-/// Whether the batch goes out as one command with several requests, so that any of them may cause a refusal
-/// of all.
-pub(super) fn is_multi_request(batch: &[QueuedRequest]) -> bool {
-    batch.len() > 1 && !batch[0].is_unbatched
 }

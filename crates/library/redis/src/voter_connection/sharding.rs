@@ -49,11 +49,11 @@ impl VoterConnection {
     pub(super) async fn evaluate_in_layout(
         &self,
         script: &Script,
-        command: impl Fn(KeyLayout) -> Cmd,
+        mut command: impl FnMut(KeyLayout) -> Cmd,
     ) -> Result<Value, VoterError> {
         loop {
             let layout = self.layout();
-            let reply = self.evaluate(script, &command(layout)).await?;
+            let reply = self.evaluate(script, || command(layout)).await?;
             if layout == KeyLayout::Sharded || !self.detect_sharding(&reply) {
                 return Ok(reply);
             }

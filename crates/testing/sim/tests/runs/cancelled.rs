@@ -109,6 +109,28 @@ fn cancellation_at_any_await_leaks_no_lock() {
     });
 }
 
+/// The release may overtake the grant, which is repeated only after the script has been loaded again.
+#[test]
+fn cancellation_after_script_flush_leaks_no_lock() {
+    run_program_on_joined_voters(async |process| {
+        let world = &process.world;
+        world.network.set_one_way_ms(10);
+        let [voters, rival] = [connect(&process), connect(&process)];
+        for count in 1..16 {
+            let name = format!("dropped after {count}");
+            let granting = world.network.next_request(Links::ALL, "grant");
+            let flushing = async {
+                granting.await;
+                (0..3).for_each(|voter| Fault::ScriptFlush(voter).inject(world, MS));
+            };
+            let call = async { tokio::join!(flushing, Call::Take.make(&voters, &rival, &name)).1 };
+            Box::pin(drop_at(DropPoint::Delays(count), call)).await;
+            sleep(8 * DELAY).await;
+            rival.lock(&name).wait(SECOND).take().await.unwrap().release().await;
+        }
+    });
+}
+
 #[test]
 fn stale_guard_does_not_release_next_holder() {
     run_program(async |process| {
