@@ -7,8 +7,9 @@
 //!
 //! Requests keep their order, because a release should not arrive before the grant that it undoes. A command
 //! is repeated if the server has lost the scripts or turns out to be sharded, and then includes the releases
-//! that may have overtaken it. If the connection is replaced, a release may still overtake its grant. This
-//! voter then keeps an unused lease until that lease expires.
+//! that may have overtaken it. A release may still overtake its grant if the connection or the lane changes
+//! between them, or if another thread sends it just as the grant is repeated. This voter then keeps an unused
+//! lease until that lease expires.
 //!
 //! Each *lane* (a class of requests with similar timeouts) has a queue and limits of its own. If more
 //! requests wait than fit into a command, confirms and releases go first, and polls last: a late poll costs
@@ -319,7 +320,7 @@ impl Drop for InFlightPermit {
             refused.into_iter().partition(|(waiting, _)| waiting.is_grant_of(&state.released_ballots));
         state.requeue(again.into_iter().map(|(waiting, _)| waiting));
         state.in_flight -= 1;
-        if state.in_flight == 0 {
+        if state.in_flight == 0 && state.len() == 0 {
             state.released_ballots.clear();
         }
         flush(&self.queue, state);

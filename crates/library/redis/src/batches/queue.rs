@@ -101,7 +101,7 @@ impl Queue {
         queue.push_back(request);
     }
 
-    fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.waiting.len() + self.deferred.len() + self.deferred_polls.len()
     }
 
