@@ -191,7 +191,7 @@ impl Gap<'_> {
         history.replaced.values().any(|pod| {
             let instant = pod.at..pod.at + Duration::from_nanos(1);
             self.span.contains(&pod.at)
-                && former.revision != Some(pod.revision)
+                && former.revision.is_some_and(|revision| revision != pod.revision)
                 && !Health::of_host(history, pod.host).has_majority(&instant)
         })
     }

@@ -49,11 +49,9 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
                         .get(&grant.process)
                         .is_some_and(|exit| exit.is_killed && grant.span.contains(&exit.at))
             });
-            // The first voter keeps the queue. After a change of voters, that is the first of the new list.
-            let keepers = [0, history.present_voters.start];
             !has_crashed_holder
                 && !may_move_queue(history, &wait.span)
-                && keepers.into_iter().all(|voter| Health::of_all(history).reaches(voter, &waiting))
+                && Health::of_all(history).reaches(queue_keeper(history, wait.span.start), &waiting)
                 && Health::of_host(history, wait.host).is_healthy(&waiting)
         };
 
@@ -63,6 +61,14 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
             });
         }
     }
+}
+
+/// The first voter keeps the queue. After a change of voters, that is the first of the new list.
+fn queue_keeper(history: &History, at: Duration) -> usize {
+    let has_changed = history.commands.iter().any(|Command { kind, span, outcome, .. }| {
+        *kind == CommandKind::ChangeVoters && span.end <= at && matches!(outcome, Some(Ok(())))
+    });
+    if has_changed { history.present_voters.start } else { 0 }
 }
 
 /// Whether the first voter, which keeps the queue, may be retired during a wait.
