@@ -1,8 +1,11 @@
-//! A yes of `quorate run` is a promise: the actions of two workers never overlap, however a leadership ends.
+//! A yes is a promise: the actions of two workers never overlap, however a leadership ends.
 
+mod fallen_terms;
 mod handover;
 mod haproxy;
 mod limits;
+mod modes;
+mod responses;
 mod worker;
 
 use self::handover::{Ending, Pair};

@@ -74,7 +74,7 @@ fn verify_endpoint_promises_to_keep_lease_only_on_success() {
     assert_eq!(send_request(&leader, &format!("term={}", term - 1)).0, 409);
     for wrong in ["", "-1", "1.5", "2s"] {
         let (code, response) = send_request(&leader, &format!("term={term}&forMs={wrong}"));
-        assert!(code == 400 && response.contains("invalid forMs"), "{response}");
+        assert!(code == 400 && response.contains("give whole milliseconds"), "{response}");
     }
     assert_eq!(validity(&send_request(&leader, &format!("term={term}&forMs=0")).1), Duration::ZERO);
     let (_, log) = leader.terminate();
@@ -84,10 +84,8 @@ fn verify_endpoint_promises_to_keep_lease_only_on_success() {
     let term = standby.term().unwrap();
     let promised = |more: &str| validity(&send_request(&standby, &format!("term={term}{more}")).1);
     assert_eq!(promised("&forMs=700"), Duration::from_millis(700));
-    for all in ["", "&forMs=18446744073709551615"] {
-        // It ends when `exec` would kill its command.
-        assert!((TTL / 2..TTL * 19 / 20).contains(&promised(all)));
-    }
+    // It ends when `exec` would kill its command.
+    assert!((TTL / 2..TTL * 19 / 20).contains(&promised("")));
     standby.crash();
 }
 

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name};
 use super::local_cluster::LocalCluster;
 use super::watch::election_reason;
+use super::work_log::await_old_pods_deleted;
 
 /// If the freezer of control groups of version 1 is mounted.
 const FREEZER_V1: &str = "/sys/fs/cgroup/freezer";
@@ -337,36 +338,77 @@ fn native_sidecar_releases_lease_after_worker_stops() {
     assert!(fixture.namespace.pods("app=work").iter().all(|pod| name(pod) != former.pod));
 }
 
-/// Kubernetes signals both containers at once, and the worker's last action takes another second.
+/// Where a pod has its `quorate run`.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Sidecar {
+    Native,
+    /// Among the `containers`, so that Kubernetes signals it together with the worker.
+    Plain,
+    /// The same, with `quorate resign` as its `preStop` hook.
+    PlainWithHook,
+}
+
+/// `sidecar.yaml` with the worst worker: it ignores SIGTERM, and acts for 2 s after each yes.
+fn stubborn_worker(sidecar: Sidecar) -> Value {
+    const LOOP: &str = "trap '' TERM
+        while :; do
+          end=$((${EPOCHREALTIME/./} + 2000000))
+          if leads; then while ((${EPOCHREALTIME/./} < end)); do tell acts; sleep 0.02; done; else sleep 0.02; fi
+        done";
+    let mut manifest: Value = serde_yaml::from_str(include_str!("sidecar.yaml")).unwrap();
+    let pod = &mut manifest["spec"]["template"]["spec"];
+    pod["terminationGracePeriodSeconds"] = 8.into();
+    let script = &mut pod["containers"][0]["args"][0];
+    *script = format!("{}{LOOP}", script.as_str().unwrap().split_once("ended=\n").unwrap().0).into();
+    // The default TTL, for a promise of 3 s.
+    let variables = pod["initContainers"][0]["env"].as_array_mut().unwrap();
+    variables.retain(|variable| !variable["name"].as_str().unwrap().starts_with("QUORATE_TIMING_"));
+
+    if sidecar != Sidecar::Native {
+        let mut candidate = pod.as_object_mut().unwrap().remove("initContainers").unwrap()[0].take();
+        candidate.as_object_mut().unwrap().remove("restartPolicy");
+        if sidecar == Sidecar::PlainWithHook {
+            candidate["lifecycle"] = json!({"preStop": {"exec": {"command": ["/quorate", "resign"]}}});
+        }
+        pod["containers"].as_array_mut().unwrap().push(candidate);
+    }
+    manifest
+}
+
+fn assert_workers_never_overlap(test: &str, sidecar: Sidecar) {
+    let fixture = WorkerFixture::new(test, &stubborn_worker(sidecar).to_string());
+    for event in [
+        "delete pod POD --wait=false",
+        "delete pod POD --now",
+        "delete pod POD --force",
+        "rollout restart deploy/work",
+    ] {
+        fixture.namespace.kubectl_stdout(&["rollout", "status", "deployment/work", "--timeout=5m"]);
+        let former = fixture.last().unwrap();
+        let asked = boot_time();
+        fixture.namespace.kubectl_stdout(&event.replace("POD", &former.pod).split(' ').collect::<Vec<_>>());
+        let took = fixture.await_successor(&former, asked);
+        println!("measured: {sidecar:?}, {event}: the next worker was seen to act after {took:.1?}");
+    }
+    fixture.namespace.kubectl_stdout(&["rollout", "status", "deployment/work", "--timeout=5m"]);
+    await_old_pods_deleted(&fixture.namespace, "app=work");
+    assert_eq!(fixture.stale_records(), []);
+}
+
 #[test]
 #[ignore = "tier 3"]
-fn plain_sidecar_with_documented_hook_waits_for_last_action() {
-    let blocks = manual::blocks("kubernetes/readiness-and-traffic.md", "yaml");
-    let hook: Value =
-        serde_yaml::from_str(blocks.iter().find(|block| block.contains("preStop")).unwrap()).unwrap();
-    let mut manifest: Value = serde_yaml::from_str(include_str!("sidecar.yaml")).unwrap();
-    let pod = manifest["spec"]["template"]["spec"].as_object_mut().unwrap();
-    let mut candidate = pod.remove("initContainers").unwrap()[0].take();
-    candidate.as_object_mut().unwrap().remove("restartPolicy");
-    candidate["lifecycle"] = hook["lifecycle"].clone();
-    // The default TTL, for a promise of 3 s.
-    candidate["env"].as_array_mut().unwrap().retain(|variable| variable["name"] != "QUORATE_TIMING_TTL");
-    let containers = pod["containers"].as_array_mut().unwrap();
-    let script = containers[0]["args"][0].as_str().unwrap();
-    // The candidate may refuse by then, so the worker does not ask again.
-    let finishing = script.replace("if leads; then sleep 1; tell stopped; fi", "sleep 1; tell stopped");
-    assert_ne!(finishing, script);
-    containers[0]["args"][0] = finishing.into();
-    containers.push(candidate);
+fn workers_of_native_sidecars_never_overlap() {
+    assert_workers_never_overlap("native-sidecar", Sidecar::Native);
+}
 
-    let fixture = WorkerFixture::new("plain-sidecar", &manifest.to_string());
-    fixture.namespace.kubectl_stdout(&["rollout", "status", "deployment/work", "--timeout=5m"]);
-    let former = fixture.last().unwrap();
-    let asked = boot_time();
-    fixture.namespace.kubectl_stdout(&["delete", "pod", &former.pod]);
-    fixture.await_successor(&former, asked);
-    let records = fixture.records();
-    let last_of_former = records.iter().rev().find(|record| record.term == former.term).unwrap();
-    assert_eq!(last_of_former.what, "stopped");
-    assert_eq!(fixture.stale_records(), []);
+#[test]
+#[ignore = "tier 3"]
+fn workers_of_plain_sidecars_never_overlap() {
+    assert_workers_never_overlap("plain-sidecar", Sidecar::Plain);
+}
+
+#[test]
+#[ignore = "tier 3"]
+fn workers_of_plain_sidecars_with_resign_hook_never_overlap() {
+    assert_workers_never_overlap("hooked-sidecar", Sidecar::PlainWithHook);
 }

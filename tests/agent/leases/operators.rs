@@ -40,7 +40,7 @@ fn resign_waits_for_drain_and_blocks_next_local_client() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
-    assert_eq!(a.agent.code("/leaderz?election=orders"), 200);
+    assert_eq!(a.agent.code("/leaderz?election=orders&forMs=0"), 200);
     let waiter = b.waiter(&campaign());
     let term = lease.term;
     let (_, ended) = drain_on_request(lease, || a.agent.resign(&["--election=orders", "--for=10m"]));
@@ -51,6 +51,20 @@ fn resign_waits_for_drain_and_blocks_next_local_client() {
     throughout(DRAIN, || assert_eq!(a.waiting(), 1));
     a.agent.resign(&["--election=orders", "--for=0"]);
     eventually("--for 0 lets the client lead", || a.agent.code("/leaderz?election=orders") == 200);
+}
+
+#[test]
+fn delete_waits_for_promise_of_leaderz() {
+    let voters = Voters::warmed_up(3, TTL);
+    let host = Host::new("a", &voters, TTL);
+    let lease = host.take(&campaign());
+    let waiter = host.waiter(&campaign());
+    let term = lease.term;
+    let asked = clock::now().at;
+    assert_eq!(host.agent.code("/leaderz?election=orders&forMs=1000"), 200);
+    let deleting = thread::spawn(|| lease.delete());
+    waiter.assert_acquires_after(term, asked.plus(Duration::from_secs(1)));
+    deleting.join().unwrap();
 }
 
 #[test]

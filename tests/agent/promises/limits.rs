@@ -1,6 +1,6 @@
-//! Who gets a promise, for how long, and what ends it early.
+//! Who gets a promise, and for how long.
 
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader, ErrorKind, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
@@ -9,11 +9,10 @@ use quorate_testkit::candidate::{Agent, Launch, Voters, boot_time, count, eventu
 use quorate_testkit::manual::DocumentedOutput;
 
 /// The stop grace of this TTL is 18 s, so a wait for the longest promise would be seen.
-const LONG_TTL: Duration = Duration::from_mins(1);
-const LONGEST_PROMISE: Duration = Duration::from_secs(18);
-const KEEPING: &str = "keeping the lease, so that a worker can finish";
+pub const LONG_TTL: Duration = Duration::from_mins(1);
+pub const KEEPING: &str = "keeping the lease, so that a worker can finish";
 
-fn leader(voters: &Voters, configure: impl FnOnce(Launch) -> Launch) -> Agent {
+pub fn leader(voters: &Voters, configure: impl FnOnce(Launch) -> Launch) -> Agent {
     let agent = configure(Launch::new("host-1", voters.urls(), LONG_TTL)).start();
     eventually("a leader", || agent.leads());
     agent
@@ -90,6 +89,41 @@ fn time_of_watcher_begins_when_its_stream_stops_showing_leadership() {
 }
 
 #[test]
+#[ignore = "tier 2"]
+fn time_of_watcher_begins_only_when_busy_server_has_written_the_event() {
+    const TIME: Duration = Duration::from_secs(1);
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let agent = leader(&voters, |launch| launch);
+    let mut stream = watch(&agent, "/watch?forMs=1000");
+    let mut others: Vec<_> = (0..300).map(|_| TcpStream::connect(agent.address).unwrap()).collect();
+    // The promise of the first event passes.
+    std::thread::sleep(TIME);
+    for other in &mut others {
+        other.write_all(&b"GET /metrics HTTP/1.1\r\nhost: x\r\n\r\n".repeat(5)).unwrap();
+    }
+
+    let mut last_shown_at = boot_time();
+    agent.signal(Signal::SIGTERM);
+    stream.get_ref().set_nonblocking(true).unwrap();
+    eventually("the stream ends the leadership", || {
+        let now = boot_time();
+        for line in (&mut stream).lines() {
+            match line {
+                Ok(line) if line == "event: jeopardy" => break,
+                Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                    last_shown_at = now;
+                    return false;
+                }
+                other => drop(other.unwrap()),
+            }
+        }
+        true
+    });
+    eventually("the release", || !voters.servers.iter().any(is_held));
+    assert!(since(last_shown_at) >= TIME, "{:?}\n{}", since(last_shown_at), agent.log());
+}
+
+#[test]
 fn set_promises_in_every_election_that_it_leads() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let agent = Launch::new("one", voters.urls(), LONG_TTL).flag("--election", "invoices").start();
@@ -101,20 +135,18 @@ fn set_promises_in_every_election_that_it_leads() {
 }
 
 #[test]
-fn in_a_pod_sigterm_ends_the_wait_and_resign_does_not() {
-    for variable in ["POD_NAME", "KUBERNETES_SERVICE_HOST"] {
+fn sigterm_in_a_pod_keeps_the_promise_with_or_without_a_resign_hook() {
+    const TIME: Duration = Duration::from_secs(1);
+    for (variable, has_hook) in [("POD_NAME", false), ("KUBERNETES_SERVICE_HOST", true)] {
         let voters = Voters::warmed_up(3, LONG_TTL);
         let agent = leader(&voters, |launch| launch.environment(variable, "127.0.0.1"));
         let asked_at = boot_time();
-        assert_eq!(agent.code("/leaderz?forMs=18000"), 200);
-
-        let mut resignation = TcpStream::connect(agent.address).unwrap();
-        resignation.write_all(b"POST /resign HTTP/1.1\r\nhost: x\r\n\r\n").unwrap();
-        agent.wait_for_log(KEEPING);
-        assert!(!agent.leads() && voters.servers.iter().any(is_held));
-
+        assert_eq!(agent.code("/leaderz?forMs=1000"), 200);
+        if has_hook {
+            drop(agent.resign(&[]));
+        }
         let (code, log) = agent.terminate();
-        assert!(since(asked_at) < LONGEST_PROMISE, "{log}");
+        assert!(since(asked_at) >= TIME, "{log}");
         assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
     }
 }

@@ -233,3 +233,13 @@ fn deadlines_of_watch_outlast_container() {
     eventually("it leads", || watched.leads() && watched.holds(3));
     assert_crash_costs_ttl(&fixture, &pod, watched, "/watch");
 }
+
+#[test]
+#[ignore = "tier 2"]
+fn promise_of_leaderz_outlasts_container() {
+    let Some(fixture) = pod::fixture(VERY_LONG_TTL) else { return };
+    let pod = Pod::new(&fixture, "asked");
+    let leader = pod.start_leader(&[]);
+    assert_eq!(leader.code("/leaderz"), 200);
+    assert_crash_costs_ttl(&fixture, &pod, leader, "forMs=0");
+}

@@ -132,7 +132,7 @@ impl LeadershipView {
     /// Returns when every voter has acknowledged the release, or its timeout has passed.
     pub async fn settled(&self) {
         // An error means that the election's task is gone.
-        let _ = self.inner.control.progress().wait_for(|progress| progress.settled >= self.term).await;
+        let _ = self.inner.control.progress().wait_for(|progress| progress.is_settled(self.term)).await;
     }
 
     /// Completes when the candidate's task has ended. The task retries a release for a while, if no quorum

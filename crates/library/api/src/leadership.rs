@@ -146,12 +146,12 @@ impl Leadership {
     /// lease. Stop the work, and drop what it holds, before this call or on return of `wait`. If the future
     /// is dropped at an await, leadership is given up all the same once the clones are gone.
     pub async fn resign(self) {
-        self.release_lease(|progress| progress.settled).await;
+        self.release_lease(ElectionProgress::is_settled).await;
     }
 
     /// Resigns like [`resign`](Self::resign), but returns as soon as the next leader can be elected.
     pub(crate) async fn hand_over(self) {
-        self.release_lease(|progress| progress.released.max(progress.settled)).await;
+        self.release_lease(ElectionProgress::is_released).await;
     }
 
     /// Until when the work may go on without a renewal; `None` once it must stop.
@@ -174,7 +174,7 @@ impl Leadership {
         self.guard.is_resigned.store(has_stopped, Ordering::SeqCst);
     }
 
-    async fn release_lease(self, released_term: impl Fn(&ElectionProgress) -> Term) {
+    async fn release_lease(self, is_done: fn(&ElectionProgress, Term) -> bool) {
         let term = self.guard.term;
         let inner = Arc::clone(&self.guard.inner);
         self.mark_work_stopped();
@@ -182,7 +182,7 @@ impl Leadership {
         inner.give_up(term);
         drop(self);
         // An error means that the election's task is gone, so there is nothing to wait for.
-        let _ = progress.wait_for(|progress| released_term(progress) >= term).await;
+        let _ = progress.wait_for(|progress| is_done(progress, term)).await;
     }
 }
 

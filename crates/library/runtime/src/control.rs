@@ -16,7 +16,8 @@ use super::inbox::{Inbox, InboxReader};
 pub struct DesiredState {
     /// Whether to campaign.
     pub campaign: bool,
-    /// Leaderships up to this term must end: the work is stopped, and then the lease is released.
+    /// Leaderships up to this term must end: the work is stopped, and then the lease is released. Each
+    /// election resets this to 0, because a term may be smaller than the last one.
     pub resign_through_term: Term,
     /// How long this candidate waits before it requests a free lease, so that other candidates can win first.
     pub defer: Duration,
@@ -34,10 +35,10 @@ impl DesiredState {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub struct ElectionProgress {
-    /// The latest leadership that is released at enough voters for another candidate to be elected.
-    pub released: Term,
-    /// The latest leadership whose release has ended at every voter, by an acknowledgement or a timeout.
-    pub settled: Term,
+    /// The latest leadership, until [it is released](Self::is_released).
+    pub(crate) unreleased: Option<Term>,
+    /// The latest leadership, until [its release has settled](Self::is_settled).
+    pub(crate) unsettled: Option<Term>,
     /// Other clients hold so many voters that nobody can be elected until one of their leases ends.
     pub is_taken: bool,
     /// Other waiters are or were ahead of this candidate in the lock's queue.
@@ -54,6 +55,22 @@ pub struct ElectionProgress {
     /// This candidate cannot be elected, and no majority agrees with its voter list. An operator has to
     /// intervene.
     pub lacks_usable_quorum: bool,
+}
+
+impl ElectionProgress {
+    /// Whether this candidate's leadership of `term` is released at enough voters for another candidate to be
+    /// elected, or has settled.
+    #[must_use]
+    pub fn is_released(&self, term: Term) -> bool {
+        self.unreleased != Some(term) || self.is_settled(term)
+    }
+
+    /// Whether every voter has acknowledged the release of this candidate's `term` or has timed out, or the
+    /// candidate was elected again.
+    #[must_use]
+    pub fn is_settled(&self, term: Term) -> bool {
+        self.unsettled != Some(term)
+    }
 }
 
 /// How an election's record at a voter differs from the configuration of this candidate.

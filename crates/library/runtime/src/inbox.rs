@@ -80,6 +80,11 @@ impl Inbox {
         state.has_defer_update |= std::mem::replace(&mut state.desired.defer, by) != by;
     }
 
+    /// Forgets the requests to end earlier leaderships.
+    pub(crate) fn clear_resigned_term(&self) {
+        self.state().desired.resign_through_term = 0;
+    }
+
     pub(crate) fn repeats_campaigns(&self) -> bool {
         self.state().repeats_campaigns
     }

@@ -56,7 +56,10 @@ pub use candidate_info::CandidateInfo;
 pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecord};
 pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
 pub use gate_metrics::{PublisherErrorKind, PublisherName};
-pub use handle::{DriverHandle, ElectionHandle, EventSink, LeaderChange, SteeringHandle, WorkHandle};
+pub use handle::{
+    DriverHandle, ElectionHandle, EventSink, LeaderChange, OpenPromise, PromiseHandle, SteeringHandle,
+    WorkHandle,
+};
 pub use history::{Ending, EndingKind, HistoryEntry, WallTime};
 pub use idle_polls::poll_voters;
 pub use interfaces::{BoxFuture, NoWork, ScopedVoter, Work};

@@ -28,6 +28,8 @@ pub(crate) struct Gates {
     pub(crate) handle: WorkHandle,
     /// How long stopping the command and withdrawing the published leadership may take.
     pub(crate) drain_timeout: Duration,
+    /// How long a worker may still act after the status file has stopped saying `leader`.
+    pub(crate) status_file_promise: Option<Duration>,
 }
 
 impl Work for Gates {
@@ -38,7 +40,16 @@ impl Work for Gates {
     fn stop(&mut self, reason: EndReason) -> BoxFuture<()> {
         let closing =
             ClosingGates(self.all.iter_mut().map(|gate| (gate.kind(), gate.close(reason))).collect());
-        Box::pin(closing.wait(self.handle.clone(), reason, self.drain_timeout))
+        let closed = closing.wait(self.handle.clone(), reason, self.drain_timeout);
+        // If the lease has lapsed, the file's readers stopped at the soft deadline, a whole stop grace ago.
+        let promise = self.status_file_promise.filter(|_| reason != EndReason::Lapsed);
+        let promises = self.handle.promises();
+        Box::pin(async move {
+            closed.await;
+            if let Some(time) = promise {
+                promises.extend(time);
+            }
+        })
     }
 }
 

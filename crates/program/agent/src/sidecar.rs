@@ -120,7 +120,7 @@ pub fn run(
             });
 
             // There is no work to start or stop: a worker that checks leadership before each action stops by
-            // itself when the leadership ends. `Promises` waits for its last action.
+            // itself when the leadership ends. The election waits for its last action.
             Ok(CampaignExtension {
                 gate_factory: Box::new(|_| Ok(Vec::new())),
                 companion,

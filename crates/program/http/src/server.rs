@@ -244,9 +244,13 @@ async fn serve_connection<S: Stream>(
     let mut server = http1::Builder::new();
     server.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT);
     server.max_headers(MAX_HEADERS).max_buf_size(MAX_BUFFER_BYTES);
+    // Hyper then keeps each chunk of a body until it is written, instead of a copy. `/watch` relies on that.
+    server.writev(true);
     let mut serving = pin!(server.serve_connection(TokioIo::new(stream), service));
 
     tokio::select! {
+        // A connection first writes what it can, even if it has to close.
+        biased;
         // It does not matter how the client ended the connection.
         _ = serving.as_mut() => return,
         () = state.close_token.cancelled() => return,

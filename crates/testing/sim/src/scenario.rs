@@ -27,6 +27,7 @@ use crate::history::History;
 use crate::oracles::{Oracle, STOP_GRACE};
 use crate::process::Process;
 use crate::time::{self, Span, TTL, random_duration_ms};
+use crate::workloads::programs::Client;
 use crate::workloads::rollouts::{Deployment, Strategy};
 use crate::workloads::{NAME, agent, elections, locks, operator, programs};
 use crate::world::{MAX_STOP_TIME, World};
@@ -294,11 +295,15 @@ impl Scenario {
         let priority = if host < self.preferred { 100 } else { 0 };
         match self.workload {
             Workload::Election if self.kills_containers => {
-                let verifies = process.world.rng().u8(..3) == 0;
-                programs::container(process, priority, verifies).boxed_local()
+                let clients = [Client::Verify, Client::Gate, Client::None, Client::None, Client::None];
+                let client = clients[process.world.rng().usize(..clients.len())];
+                programs::container(process, priority, client).boxed_local()
             }
             Workload::Election => match process.world.rng().u8(..4) {
-                0 => programs::exec(process, priority).boxed_local(),
+                0 => {
+                    let client = if process.world.rng().bool() { Client::Gate } else { Client::None };
+                    programs::exec(process, priority, client).boxed_local()
+                }
                 1 => {
                     let verifies = process.world.rng().bool();
                     programs::sidecar(process, priority, verifies).boxed_local()

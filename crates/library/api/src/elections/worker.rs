@@ -80,7 +80,7 @@ impl ElectionWorker {
         };
         let mut progress = inner.control.progress();
         // An error means that the election's task is gone.
-        let _ = progress.wait_for(|progress| progress.settled >= term).await;
+        let _ = progress.wait_for(|progress| progress.is_settled(term)).await;
         if !was_stop_sent {
             let _ = tokio::time::timeout(self.cooldown, self.removed.cancelled()).await;
         }

@@ -121,6 +121,7 @@ impl<W: Work> Leadership<W> {
         if let Some(gap) = gap {
             reporter.handle.record_gap(term, gap);
         }
+        reporter.record_unreleased(term);
         reporter.handle.elected(now, term, until, reason);
         self.work.start(term);
         reporter.count(MetricEvent::Attempt(AttemptResult::Won));
@@ -207,8 +208,8 @@ impl<W: Work> Leadership<W> {
         reporter.handle.set_activity(CandidateActivity::Resigned(end));
     }
 
-    /// Asks running work to stop. Returns a follow-up if the work stops at once. Otherwise
-    /// [`Self::poll_work_stopped`] reports the stop later.
+    /// Asks running work to stop. The actions for which clients were promised time count as work. Returns a
+    /// follow-up if the work stops at once. Otherwise [`Self::poll_work_stopped`] reports the stop later.
     pub(super) fn stop_work(
         &mut self,
         now: Now,
@@ -220,7 +221,13 @@ impl<W: Work> Leadership<W> {
             return None;
         }
         let reason = self.reported_reason(reason);
-        let mut stop = self.work.stop(reason);
+        let promises = reporter.handle.for_work().promises();
+        promises.close();
+        let stopped = self.work.stop(reason);
+        let mut stop = Box::pin(async move {
+            stopped.await;
+            promises.passed().await;
+        });
         if stop.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready() {
             self.record_work_stopped(now, reason, core, reporter);
             return Some(FollowUp::WorkStopped);

@@ -116,14 +116,24 @@ impl Reporter {
         self.progress.send_modify(|progress| progress.foreign = foreign);
     }
 
+    /// Records that a leadership begins. Call this before anybody can learn of `term`.
+    pub(super) fn record_unreleased(&self, term: Term) {
+        self.progress.send_if_modified(|progress| {
+            progress.unreleased = Some(term);
+            progress.unsettled = Some(term);
+            // The subscribers are notified when the previous release settles.
+            false
+        });
+    }
+
     /// Publishes that enough voters have released `term` for a successor to be elected.
     pub(super) fn publish_released(&self, term: Term) {
-        self.progress.send_if_modified(|progress| std::mem::replace(&mut progress.released, term) != term);
+        self.progress.send_if_modified(|progress| progress.unreleased.take_if(|own| *own == term).is_some());
     }
 
     /// Publishes that every voter has acknowledged the release of `term`, or has timed out.
     pub(super) fn publish_settled(&self, term: Term) {
-        self.progress.send_modify(|progress| progress.settled = term);
+        self.progress.send_modify(|progress| _ = progress.unsettled.take_if(|own| *own == term));
     }
 
     pub(super) fn is_debug_enabled(&self) -> bool {

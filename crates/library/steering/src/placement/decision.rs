@@ -112,7 +112,8 @@ impl Decision<'_> {
         let handle = &entry.handle;
         let ttl = entry.handle.candidate_info().ttl;
         let leads = handle.term(now);
-        if switchover.is_some() {
+        if let Some(request) = &switchover {
+            entry.seen_terms.record_request(request.term);
             let view = handle.view();
             let seen = view.leader(now).map(|leader| leader.term);
             entry.seen_terms.record(seen, view.is_other_leader_expiring(now), ttl, now);

@@ -12,6 +12,8 @@ const ATTEMPT_TTL_DIVISOR: u32 = 2;
 
 #[derive(Default)]
 pub(crate) struct SeenTerms {
+    /// The term that the latest switchover was to end.
+    requested: Term,
     /// The term that is seen now, and since when.
     current: Option<(Term, Moment)>,
     /// The last term that was seen for longer than a failed attempt lasts. Its holder has led, or has
@@ -22,6 +24,14 @@ pub(crate) struct SeenTerms {
 }
 
 impl SeenTerms {
+    /// Records the term that a switchover is to end. If terms have fallen, the earlier ones mean nothing.
+    pub(crate) fn record_request(&mut self, term: Term) {
+        if term < self.requested {
+            *self = Self::default();
+        }
+        self.requested = term;
+    }
+
     /// Records the term of the observed leader. `is_expiring`: that leader's lease is about to expire.
     pub(crate) fn record(&mut self, seen: Option<Term>, is_expiring: bool, ttl: Duration, now: Moment) {
         if seen.is_some() {

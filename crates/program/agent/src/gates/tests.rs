@@ -38,6 +38,7 @@ fn is_ready(pending: &mut BoxFuture<()>) -> bool {
 fn gates_from(gates: Vec<Box<dyn Gate>>) -> Gates {
     let info = CandidateInfo::example("orders", Duration::from_secs(10));
     Gates {
+        status_file_promise: None,
         all: gates,
         handle: DriverHandle::new(info, clock::now()).for_work(),
         drain_timeout: Duration::from_secs(30),

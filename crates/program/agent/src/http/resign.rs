@@ -181,7 +181,7 @@ async fn wait_for_handover(entry: &ElectionEntry, term: Term) -> HandoverOutcome
     };
     tokio::select! {
         biased;
-        settled = progress.wait_for(|progress| progress.settled >= term) => {
+        settled = progress.wait_for(|progress| progress.is_settled(term)) => {
             if settled.is_ok() { HandoverOutcome::Released } else { HandoverOutcome::ProcessShutDown }
         }
         () = expired => HandoverOutcome::Expired,

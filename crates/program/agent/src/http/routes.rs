@@ -1,7 +1,8 @@
 //! The router, and the headers and responses that several handlers share.
 //!
 //! Load balancers probe in many ways: with OPTIONS (`haproxy`, Apache httpd), with HEAD, with HTTP/1.0 and no
-//! `Host`, and mostly at `/` by default. All of these get the same response as GET.
+//! `Host`, and mostly at `/` by default. All of these get the same response as GET, except `OPTIONS /`: only a
+//! health check sends that, so it is answered as `/readyz`.
 
 use axum::Router;
 use axum::extract::Request;
@@ -32,7 +33,7 @@ pub(super) fn router(endpoints: Endpoints) -> Router {
     let more = if leases.is_some() { " /leases, or GET /holder" } else { "" };
 
     Router::new()
-        .route("/", read_only(on(READ_METHOD_FILTER, root::root)))
+        .route("/", read_only(get(root::root).options(readyz::readyz)))
         .route("/page.css", read_only(on(READ_METHOD_FILTER, root::style)))
         .route("/page.js", read_only(on(READ_METHOD_FILTER, root::script)))
         .route("/livez", read_only(on(READ_METHOD_FILTER, livez::livez)))

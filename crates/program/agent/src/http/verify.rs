@@ -10,25 +10,30 @@ use axum::extract::{RawQuery, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use quorate_host::clock;
-use quorate_proto::Term;
+use quorate_proto::{Term, leader_validity};
 use quorate_runtime::{Phase, Verification};
 
 use super::Endpoints;
 use super::election_lookup::{ErrorResponse, query_values};
-use super::routes::{TERM_HEADER, VALIDITY_HEADER, numeric_header, text_response};
+use super::promised_time::{USE_EXEC, Yes, requested_time};
+use super::routes::{VALIDITY_HEADER, numeric_header, text_response};
 
 pub(super) async fn verify(
     State(endpoints): State<Endpoints>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
     let entry = endpoints.single_election(query.as_deref())?;
-    let (term, max_validity) = match parse(query.as_deref()) {
-        Ok(requested) => requested,
-        Err(message) => return Ok(text_response(StatusCode::BAD_REQUEST, message)),
-    };
+    let term = parse_term(query.as_deref())?;
+    let info = entry.handle.candidate_info();
+    let max = leader_validity(info.ttl).saturating_sub(info.margins.fence_margin);
+    let requested = requested_time(query.as_deref(), max, "until the hard deadline")?;
 
-    Ok(match entry.verifier.verify(term, max_validity).await {
-        Verification::Promised(validity) => confirmed_response(term, validity),
+    Ok(match entry.verifier.verify(term, requested.unwrap_or(Duration::MAX)).await {
+        Verification::Promised(time) if Some(time) < requested => text_response(
+            StatusCode::SERVICE_UNAVAILABLE,
+            format!("only {} ms are left of the lease; ask for less, and {USE_EXEC}", time.as_millis()),
+        ),
+        Verification::Promised(time) => confirmed_response(term, time),
         Verification::Stopping => text_response(
             StatusCode::SERVICE_UNAVAILABLE,
             format!(
@@ -45,15 +50,11 @@ pub(super) async fn verify(
     })
 }
 
-/// Parses the query into the term to verify and the maximum validity that the caller wants.
-fn parse(query: Option<&str>) -> Result<(Term, Duration), &'static str> {
-    let term = query_values(query, "term").next().and_then(|text| text.parse().ok());
-    let term = term.ok_or("missing or invalid term: use /verify?term=N, where N is a whole number")?;
-    let Some(requested) = query_values(query, "forMs").next() else { return Ok((term, Duration::MAX)) };
-    let for_ms = requested.parse().map_err(|_| {
-        "invalid forMs: give the maximum duration of your operation in whole milliseconds, or leave it out to get the rest of the lease"
-    })?;
-    Ok((term, Duration::from_millis(for_ms)))
+fn parse_term(query: Option<&str>) -> Result<Term, ErrorResponse> {
+    query_values(query, "term").next().and_then(|text| text.parse().ok()).ok_or_else(|| {
+        let message = "missing or invalid term: use /verify?term=N, where N is a whole number";
+        ErrorResponse(StatusCode::BAD_REQUEST, message.to_owned())
+    })
 }
 
 fn confirmed_response(term: Term, validity: Duration) -> Response {
@@ -64,9 +65,9 @@ fn confirmed_response(term: Term, validity: Duration) -> Response {
     } else {
         format!("{confirmed}; nobody else leads within {validity_ms} ms of your request")
     };
-    let headers =
-        [(TERM_HEADER, numeric_header(term.into())), (VALIDITY_HEADER, numeric_header(validity_ms))];
-    (headers, text_response(StatusCode::OK, message)).into_response()
+    let headers = [(VALIDITY_HEADER, numeric_header(validity_ms))];
+    (headers, Yes { term: Some(term), time: validity }, text_response(StatusCode::OK, message))
+        .into_response()
 }
 
 fn unknown_reason(phase: Phase) -> &'static str {

@@ -3,7 +3,6 @@
 use std::future::pending;
 use std::time::Duration;
 
-use quorate_agent::{Promises, with_promises};
 use quorate_host::{clock, task};
 use quorate_proto::{EndReason, Term};
 use quorate_runtime::{BoxFuture, JobEnd, Resigner, StopDecision, Work, WorkEvent, WorkHandle, WorkState};
@@ -57,10 +56,10 @@ impl Work for Gate {
 }
 
 /// Runs `work` for each leadership of the set's only election. After the `shutdown` it hands over, and
-/// returns. A program has either a command or `promises`.
+/// returns.
 pub(super) async fn campaign(
     mut set: ElectionSet,
-    promises: Option<Promises>,
+    has_command: bool,
     ballot_store: Option<MemoryBallotStore>,
     work: impl AsyncFn(&WorkHandle, &Resigner, Run),
     shutdown: impl Future<Output = ()>,
@@ -71,11 +70,11 @@ pub(super) async fn campaign(
     }
     let handle = joined.task.work_handle();
     let resigner = joined.task.resigner.clone();
-    if promises.is_none() {
+    if has_command {
         handle.report(WorkEvent::CommandExpected);
     }
     let (gate, mut next_runs) = Gate::new();
-    let election = task::spawn(joined.run(with_promises(gate, handle.clone(), promises), removed));
+    let election = task::spawn(joined.run(gate, removed));
 
     let working = async {
         while let Some(run) = next_runs.recv().await {

@@ -8,7 +8,7 @@ use axum::body::{Body, to_bytes};
 use axum::http::Request;
 use axum::response::Response;
 use futures_util::FutureExt;
-use quorate_agent::{Endpoints, Promises};
+use quorate_agent::Endpoints;
 use quorate_config::Readiness;
 use quorate_host::clock;
 use quorate_proto::{default_fence_margin, whole_ms};
@@ -23,36 +23,46 @@ use super::ballot_store::MemoryBallotStore;
 use super::gate::{self, Run};
 use super::rollouts::Behavior;
 use super::scraper::{render, run_with_scraping};
-use super::{NAME, TenureRecorder, WORK_INTERVAL, WaitRecorder, agent, config};
+use super::{NAME, TenureRecorder, WORK_INTERVAL, WaitRecorder, agent};
 use crate::history::{Sample, Tenure};
 use crate::oracles::STOP_GRACE;
 use crate::process::Process;
 use crate::time::{self, NEVER, random_duration_ms};
 
-/// The routes whose 200 is a promise under `quorate run`. Each query is open for `forMs`.
+/// The routes whose 200 is a promise; under `exec`, readiness needs `forMs` for that. Each query is open for
+/// `forMs`.
 const PROMISING_ROUTES: [&str; 3] = ["/leaderz?", "/readyz?", "/readyz?role=leader&"];
 /// What the manual promises without `forMs`, unless the stop grace is shorter.
 const DEFAULT_PROMISE: Duration = Duration::from_secs(3);
+
+/// What a client outside the work asks before its acts, which outlast a kill.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Client {
+    /// There is no such client.
+    None,
+    /// The client asks `/verify`.
+    Verify,
+    /// The client asks `/leaderz` or readiness, as a worker in another container does.
+    Gate,
+}
 
 /// How a program runs.
 struct Setup {
     priority: u16,
     has_command: bool,
-    /// Whether a client asks `/verify` during each leadership.
-    verifies: bool,
+    client: Client,
     ballot_store: Option<MemoryBallotStore>,
 }
 
 /// `quorate exec` on a host. Its command needs a moment to get ready.
-pub async fn exec(process: Arc<Process>, priority: u16) {
-    run_exec(process, Setup { priority, has_command: true, verifies: false, ballot_store: None }).await;
+pub async fn exec(process: Arc<Process>, priority: u16, client: Client) {
+    run_exec(process, Setup { priority, has_command: true, client, ballot_store: None }).await;
 }
 
-/// The same as process 1 of a container, in the only pod of its host. If it `verifies`, its command asks
-/// `/verify` for acts that outlast a kill.
-pub async fn container(process: Arc<Process>, priority: u16, verifies: bool) {
+/// The same as process 1 of a container, in the only pod of its host.
+pub async fn container(process: Arc<Process>, priority: u16, client: Client) {
     let ballot_store = Some(MemoryBallotStore::new(&process, process.identity()));
-    run_exec(process, Setup { priority, has_command: true, verifies, ballot_store }).await;
+    run_exec(process, Setup { priority, has_command: true, client, ballot_store }).await;
 }
 
 async fn run_exec(process: Arc<Process>, setup: Setup) {
@@ -66,7 +76,8 @@ async fn run_exec(process: Arc<Process>, setup: Setup) {
 /// `quorate run`. Its worker asks before each act, so the lease may outlast a jeopardy, and nothing has to
 /// stop. Each act lasts for the promised time. If it `verifies`, it also asks `/verify`.
 pub async fn sidecar(process: Arc<Process>, priority: u16, verifies: bool) {
-    let setup = Setup { priority, has_command: false, verifies, ballot_store: None };
+    let client = if verifies { Client::Verify } else { Client::Gate };
+    let setup = Setup { priority, has_command: false, client, ballot_store: None };
     campaign(&process, setup, async |handle, _, mut run| {
         let holding = TenureRecorder::begin(&process, NAME, run.term);
         holding.record(|tenure| tenure.ready_at = Some(Duration::ZERO));
@@ -85,7 +96,7 @@ pub async fn sidecar(process: Arc<Process>, priority: u16, verifies: bool) {
 }
 
 async fn campaign(process: &Arc<Process>, setup: Setup, work: impl AsyncFn(&WorkHandle, &Resigner, Run)) {
-    let Setup { priority, has_command, verifies, ballot_store } = setup;
+    let Setup { priority, has_command, client, ballot_store } = setup;
     process.world.history().priorities.insert(process.number, priority);
     let (node, _, settings) = agent::node(process);
     let metrics = Metrics::new(&settings.candidate_info, 1).unwrap();
@@ -98,17 +109,16 @@ async fn campaign(process: &Arc<Process>, setup: Setup, work: impl AsyncFn(&Work
 
     let elections = directory.clone();
     let metrics = Arc::new(move || Ok(render(&metrics, &elections)));
-    let promises = (!has_command).then(|| Promises::new(&config(process), &process.shutdown));
     let routes =
         Endpoints::new(directory, metrics.clone(), Some(Readiness::Leader), None, CancellationToken::new())
-            .with_promises(promises.clone())
+            .with_sidecar(!has_command)
             .into_router();
 
-    let campaigning = gate::campaign(set, promises, ballot_store, work, shutdown);
+    let campaigning = gate::campaign(set, has_command, ballot_store, work, shutdown);
     tokio::select! {
         biased;
-        () = verify(process, routes.clone()), if verifies => {}
-        () = act_after_each_yes(process, routes.clone()), if !has_command => {}
+        () = verify(process, routes.clone()), if client == Client::Verify => {}
+        () = act_after_each_yes(process, routes.clone(), has_command), if !has_command || client == Client::Gate => {}
         () = run_with_scraping(process, || metrics().unwrap(), campaigning) => {}
         () = monitor(process, routes) => {}
     }
@@ -136,8 +146,8 @@ async fn verify(process: &Process, routes: Router) {
     }
 }
 
-/// The worker of `quorate run`. It also asks while the leadership ends.
-async fn act_after_each_yes(process: &Process, routes: Router) {
+/// A worker that the program cannot stop. It also asks while the leadership ends.
+async fn act_after_each_yes(process: &Process, routes: Router, has_command: bool) {
     let world = &process.world;
     let mut rng = world.rng();
     let stop_grace = world.scaled(STOP_GRACE);
@@ -147,7 +157,7 @@ async fn act_after_each_yes(process: &Process, routes: Router) {
             () = world.critical_moments.notified() => {}
         }
         let route = rng.choice(PROMISING_ROUTES).unwrap();
-        let (path, time) = if rng.bool() {
+        let (path, time) = if rng.bool() && (!has_command || route == "/leaderz?") {
             (route.to_owned(), stop_grace.min(DEFAULT_PROMISE))
         } else {
             let time = random_duration_ms(&mut rng, 1..whole_ms(stop_grace));
@@ -160,6 +170,7 @@ async fn act_after_each_yes(process: &Process, routes: Router) {
         // The routes show a new term a moment before its tenure is recorded.
         let is_recorded = term_shown(&routes) == Some(world.history().tenures[index].term);
         if response.status().is_success() && is_recorded {
+            assert_eq!(numeric_header(&response, "quorate-promise-ms"), Some(whole_ms(time)), "{path}");
             // The host's clock measures the time, and may be a little fast or slow.
             let [until, kept_until] = [0.995, 1.005].map(|rate| time::now() + time.mul_f64(rate));
             world.history().tenures[index].record_promised_act(until, kept_until);

@@ -14,7 +14,7 @@ const SLACK: Duration = Duration::from_millis(200);
 const HISTORY_KEY: &str = "quorate:memory:notes:history:singles";
 
 fn container(world: &Arc<World>, host: usize, priority: u16) {
-    world.start(host, |process| programs::container(process, priority, false));
+    world.start(host, |process| programs::container(process, priority, programs::Client::None));
 }
 
 /// Starts a container with each priority. The one on host 0 leads, and all know each other.
@@ -237,16 +237,18 @@ fn metrics_of_lone_replica_show_crash_and_whole_outage() {
 }
 
 #[test]
-fn lease_of_container_that_served_verify_has_to_expire() {
-    let history = run_checked(async |world| {
-        world.start(0, |process| programs::container(process, 0, true));
-        sleep(VOTER_JOIN_TIME).await;
-        container(world, 1, 0);
-        sleep(TTL).await;
-        kill_and_restart(world, 0).await;
-        assert!(next_leader(world).await.1 > TTL * 6 / 10);
-    });
-    assert!(history.crash_restarts.is_empty());
+fn lease_of_container_that_promised_time_has_to_expire() {
+    for client in [programs::Client::Verify, programs::Client::Gate] {
+        let history = run_checked(async |world| {
+            world.start(0, |process| programs::container(process, 0, client));
+            sleep(VOTER_JOIN_TIME).await;
+            container(world, 1, 0);
+            sleep(TTL).await;
+            kill_and_restart(world, 0).await;
+            assert!(next_leader(world).await.1 > TTL * 6 / 10, "{client:?}");
+        });
+        assert!(history.crash_restarts.is_empty());
+    }
 }
 
 #[test]

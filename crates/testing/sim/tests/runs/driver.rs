@@ -6,7 +6,7 @@ use quorate_host::{clock, task};
 use quorate_proto::{EndReason, Term};
 use quorate_runtime::{
     BoxFuture, CandidateControl, ElectionError, ElectionEvent, ElectionEventKind, ElectionHandle,
-    ElectionReason, MetricEvent, MetricsSink, NoWork, Phase, Resigner, Verifier, Work,
+    ElectionReason, MetricEvent, MetricsSink, NoWork, Phase, PromiseHandle, Resigner, Verifier, Work,
 };
 use quorate_sim::workloads::agent;
 use quorate_steering::Preference;
@@ -35,6 +35,7 @@ pub struct Candidate {
     verifier: Verifier,
     control: CandidateControl,
     resigner: Resigner,
+    promises: PromiseHandle,
     pub metrics: Arc<RecordedMetrics>,
     shutdown: CancellationToken,
     task: JoinHandle<Result<(), ElectionError>>,
@@ -52,6 +53,7 @@ impl Candidate {
             verifier: joined.task.verifier.clone(),
             control: joined.task.control.clone(),
             resigner: joined.task.resigner.clone(),
+            promises: joined.task.work_handle().promises(),
             metrics,
             task: task::spawn(joined.run(work, shutdown.clone())),
             shutdown,
@@ -122,6 +124,24 @@ fn lease_expiry_is_recorded_in_metrics_despite_immediate_shutdown() {
     }
 }
 
+#[test]
+fn stalled_stream_delays_handover_by_its_time_and_a_second() {
+    run_program(async |process| {
+        let candidate = Candidate::start(&process, "x", NoWork);
+        let term = candidate.elected().await;
+        let disconnect = CancellationToken::new();
+        let promise = candidate.promises.open(term, 2 * SECOND, &disconnect).unwrap();
+        let began = time::now();
+        candidate.control.end(term);
+        disconnect.cancelled().await;
+        assert!(candidate.promises.open(term, SECOND, &disconnect).is_none());
+        drop(promise);
+        candidate.events_until(ElectionEventKind::Released).await;
+        let took = time::now().saturating_sub(began);
+        assert!((2950 * MS..3050 * MS).contains(&took), "{took:?}");
+    });
+}
+
 /// The last voter acknowledges the release after a quorum has elected the candidate again.
 #[test]
 fn release_is_reported_even_after_reelection() {
@@ -132,7 +152,7 @@ fn release_is_reported_even_after_reelection() {
         sleep(3 * SECOND).await;
         candidate.control.end(term);
         candidate.control.campaign();
-        candidate.control.progress().wait_for(|progress| progress.settled >= term).await.unwrap();
+        candidate.control.progress().wait_for(|progress| progress.is_settled(term)).await.unwrap();
         assert!(candidate.handle.term(clock::now().at) > Some(term));
     });
 }

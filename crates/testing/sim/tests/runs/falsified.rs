@@ -9,7 +9,7 @@ use super::*;
 /// The leader on host 0 is cut off, and host 1 takes over.
 fn failover() -> History {
     let history = run(async |world| {
-        world.start(0, |process| programs::exec(process, 0));
+        world.start(0, |process| programs::exec(process, 0, programs::Client::None));
         sleep(VOTER_JOIN_TIME).await;
         world.start(1, |process| programs::sidecar(process, 0, true));
         break_links(world, links(0, None), LinkFault::Partition, NEVER);

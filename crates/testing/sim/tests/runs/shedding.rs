@@ -107,7 +107,7 @@ fn lease_dropped_under_overload_reports_loss_and_release() {
             let (_, mut events) = lease.handle.watch(clock::now().at);
             while events.recv().await.unwrap().kind != ElectionEventKind::Lost {}
             assert!(clock::now().at.is_before(until.plus(SECOND)));
-            lease.control.progress().wait_for(|progress| progress.settled == lease.term).await.unwrap();
+            lease.control.progress().wait_for(|progress| progress.is_settled(lease.term)).await.unwrap();
         };
         timeout(6 * TTL + SECOND, join_all(last_shed(&leases).into_iter().map(give_up))).await.unwrap();
     });

@@ -87,7 +87,7 @@ pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Ce
     };
     let ballot_store =
         template.releases_after_crash.then(|| MemoryBallotStore::new(&process, template.name.clone()));
-    let campaigning = gate::campaign(set, None, ballot_store, work, probing);
+    let campaigning = gate::campaign(set, true, ballot_store, work, probing);
     run_with_scraping(&process, || render(&metrics, &directory), campaigning).await;
 }
 
