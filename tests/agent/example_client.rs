@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_testkit::TEST_TIMEOUT;
-use quorate_testkit::candidate::{Voters, body, boot_time, eventually, since, throughout};
+use quorate_testkit::candidate::{Agent, Voters, body, boot_time, eventually, since, throughout};
 use quorate_testkit::process::{Process, outcome, unshare_options};
 use serde_json::{Value, json};
 
@@ -31,6 +31,10 @@ fn ends_cleanly(language: Language, mut client: Process) -> bool {
         assert_eq!(client.try_wait().unwrap(), None);
         client.signal(Signal::SIGTERM);
     }
+    exits_cleanly_after_sigterm(language, client)
+}
+
+fn exits_cleanly_after_sigterm(language: Language, client: Process) -> bool {
     wait_for_exit(client).code() == Some(if language == Java { 128 + Signal::SIGTERM as i32 } else { 0 })
 }
 
@@ -93,6 +97,46 @@ fn client_keeps_lease_until_slow_work_stops(language: Language) {
     fs::remove_file(clients.path("hang")).unwrap();
     assert!(wait_for_exit(first).success());
     eventually("the second follows", || clients.terms() == 2);
+}
+
+/// Sends SIGTERM to a leader whose work hangs, and checks that the work outlasts the end that was promised
+/// until then. Calls `finish` with the leader and its agent, and waits for the standby to follow.
+fn drain_after_sigterm(language: Language, finish: impl FnOnce(&Clients, Process, &Agent)) {
+    let clients = Clients::new(language);
+    let voters = Voters::warmed_up(3, clients.ttl);
+    let one = clients.agent("one", &voters).start();
+    let two = clients.agent("two", &voters).start();
+    let mut first = clients.start(Hanging, &one);
+    eventually("the first works", || clients.terms() == 1);
+    let _second = clients.start(Example, &two);
+
+    hang(&clients);
+    first.signal(Signal::SIGTERM);
+    throughout(clients.ttl, || assert_eq!((first.try_wait().unwrap(), clients.terms()), (None, 1)));
+    finish(&clients, first, &one);
+    eventually("the second follows", || clients.terms() == 2);
+}
+
+fn own_shutdown_lets_slow_work_finish(language: Language) {
+    drain_after_sigterm(language, |clients, client, _| {
+        fs::remove_file(clients.path("hang")).unwrap();
+        assert!(exits_cleanly_after_sigterm(language, client));
+    });
+}
+
+fn own_shutdown_kills_work_at_drain_timeout(language: Language) {
+    drain_after_sigterm(language, |clients, mut client, _| {
+        // The drain timeout is three TTLs.
+        throughout(clients.ttl, || assert_eq!(client.try_wait().unwrap(), None));
+        assert_ended_by_watchdog(language, client);
+    });
+}
+
+fn own_shutdown_kills_work_in_time_when_agent_hangs(language: Language) {
+    drain_after_sigterm(language, |_, client, agent| {
+        agent.signal(Signal::SIGSTOP);
+        assert_ended_by_watchdog(language, client);
+    });
 }
 
 fn client_reconnects_to_restarted_agent_and_releases_on_sigterm(language: Language) {
@@ -179,6 +223,9 @@ macro_rules! for_node_and_java {
 for_node_and_java!(
     clients_never_overlap_when_agent_fails,
     client_keeps_lease_until_slow_work_stops,
+    own_shutdown_lets_slow_work_finish,
+    own_shutdown_kills_work_at_drain_timeout,
+    own_shutdown_kills_work_in_time_when_agent_hangs,
     client_reconnects_to_restarted_agent_and_releases_on_sigterm,
     client_retries_with_new_id_unless_request_is_invalid,
 );

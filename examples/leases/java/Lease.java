@@ -18,6 +18,7 @@ public final class Lease {
     private static final long CAMPAIGN_WAIT_MS = 60_000;
     private static final long CAMPAIGN_INTERVAL_MS = 1000;
     private static final long RESPONSE_TIMEOUT_MS = 5000;
+    private static final long DRAIN_TIMEOUT_MS = 30_000; // Set this to the agent's timing.drainTimeout.
     private static final long TICK_MS = 25; // Timers do not count suspend, so the clock is polled.
     private static final long HALT_MARGIN_MS = 200;
     private static final int EX_TEMPFAIL = 75;
@@ -43,6 +44,7 @@ public final class Lease {
     private long term;
     private volatile Deadlines deadlines;
     private volatile boolean stopping;
+    private volatile long drainedAt = Long.MAX_VALUE;
 
     private Lease(URI agent) {
         this.agent = agent;
@@ -57,7 +59,8 @@ public final class Lease {
      * @param work runs in a new thread
      * @throws IOException if the agent refuses the request as invalid or forbidden
      * @throws ExecutionException if the work fails
-     * @throws InterruptedException if the caller was interrupted, which ends the campaign or stops the work
+     * @throws InterruptedException if the caller was interrupted, which ends the campaign, or stops the work
+     *     and gives it {@code DRAIN_TIMEOUT_MS} to return
      */
     public static void lead(URI agent, String name, Work work)
             throws IOException, ExecutionException, InterruptedException {
@@ -123,6 +126,7 @@ public final class Lease {
                 if (!signalled && (stopping || shutdown != null || now() >= deadlines.stopAt())) {
                     stopping = true;
                     signalled = true;
+                    drainedAt = now() + DRAIN_TIMEOUT_MS;
                     start("quorate-stop", worker::interrupt); // It closes the worker's channel, which can block.
                 }
                 try {
@@ -156,7 +160,7 @@ public final class Lease {
             try {
                 Thread.sleep(TICK_MS);
                 var last = deadlines;
-                long remaining = (stopping ? last.endAt() : last.stopAt()) - now();
+                long remaining = (now() < last.stopAt() ? last.stopAt() : last.endAt()) - now();
                 var next = keep(Math.max(0, remaining / 4));
                 // A deadline that has passed stays passed.
                 if (now() >= last.endAt()) {
@@ -165,10 +169,11 @@ public final class Lease {
                 if (next.hasReason() || now() >= last.stopAt()) {
                     stopping = true;
                 }
-                // An agent that does not know of the stop would move the end for ever.
-                if (next.hasReason() || !stopping) {
+                if (next.hasReason() || now() < last.stopAt()) {
+                    // An agent that does not know of the stop would move the end for ever.
+                    long endAt = next.hasReason() ? next.endAt() : Math.min(next.endAt(), drainedAt);
                     long stopAt = Math.max(last.stopAt(), next.stopAt());
-                    deadlines = new Deadlines(stopAt, Math.max(last.endAt(), next.endAt()), next.hasReason());
+                    deadlines = new Deadlines(stopAt, Math.max(last.endAt(), endAt), next.hasReason());
                 }
             } catch (IOException error) {
                 // After any other error, the deadlines decide.

@@ -10,6 +10,7 @@ import { parentPort, Worker, workerData } from "node:worker_threads";
 const CAMPAIGN_WAIT_MS = 60_000; // `fetch` gives up after 300 s.
 const CAMPAIGN_INTERVAL_MS = 1000;
 const RESPONSE_TIMEOUT_MS = 5000;
+const DRAIN_TIMEOUT_MS = 30_000; // Set this to the agent's `timing.drainTimeout`.
 const TICK_MS = 25; // Timers do not count suspend, so the clock is polled.
 const KILL_MARGIN_MS = 200;
 
@@ -20,7 +21,7 @@ const KILL_MARGIN_MS = 200;
  * @param {string} agent The agent's URL. While the agent is down, the campaign is retried.
  * @param {string} name The election.
  * @param {(term: number, stop: AbortSignal) => Promise<void>} work Must settle soon after `stop` is aborted.
- * @param {AbortSignal} [shutdown] Ends the campaign, or stops the work.
+ * @param {AbortSignal} [shutdown] Ends the campaign, or stops the work, which then has `DRAIN_TIMEOUT_MS` to settle.
  * @returns {Promise<void>} Rejects if the work fails, or if the agent refuses the request as invalid or forbidden.
  */
 export async function lead(agent, name, work, shutdown) {
@@ -115,17 +116,22 @@ class Lease {
 
   /** @param {AbortSignal} finished */
   async #renew(finished) {
+    let drainedAt = Number.POSITIVE_INFINITY;
+    this.#stop.signal.addEventListener("abort", () => {
+      drainedAt = now() + DRAIN_TIMEOUT_MS;
+    });
     while (!finished.aborted) {
       const { stopAt, endAt } = this.#deadlines;
       try {
-        const remaining = (this.#stop.signal.aborted ? endAt : stopAt) - now();
+        const remaining = (now() < stopAt ? stopAt : endAt) - now();
         const next = await this.#keep(Math.max(0, Math.floor(remaining / 4)), finished);
         // A deadline that has passed stays passed.
         if (finished.aborted || now() >= endAt) return;
         if (next.reason || now() >= stopAt) this.#stop.abort();
-        // An agent that does not know of the stop would move the end for ever.
-        if (next.reason || !this.#stop.signal.aborted) {
-          this.#deadlines = { stopAt: Math.max(stopAt, next.stopAt), endAt: Math.max(endAt, next.endAt) };
+        if (next.reason || now() < stopAt) {
+          // An agent that does not know of the stop would move the end for ever.
+          const nextEndAt = next.reason ? next.endAt : Math.min(next.endAt, drainedAt);
+          this.#deadlines = { stopAt: Math.max(stopAt, next.stopAt), endAt: Math.max(endAt, nextEndAt) };
           Atomics.store(this.#killAt, 0, BigInt(this.#deadlines.endAt));
         }
       } catch (error) {
