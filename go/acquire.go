@@ -172,6 +172,8 @@ func isTemporary(err error) bool {
 // The context passed to work is cancelled when ctx is done or the lease is stopped ([ErrStopped]). If the lease was
 // stopped and ctx is not done, Lead discards the result of work and campaigns again. Otherwise it returns the result of
 // work, or the error from [Client.Campaign].
+//
+// When ctx is done, the lease is still renewed until work returns, without a time limit.
 func (c *Client) Lead(ctx context.Context, name string, work func(context.Context) error, options ...Option) error {
 	for {
 		lease, err := c.Campaign(ctx, name, options...)

@@ -259,6 +259,25 @@ func TestLeadDrainsWorkThenCampaignsAgain(t *testing.T) {
 	}
 }
 
+func TestLeadKeepsLeaseWhileCancelledWorkDrains(t *testing.T) {
+	ctx, name := setUp(t)
+	client := clientOf(t, sharedAgent)
+	leading, cancel := context.WithCancel(ctx)
+	defer cancel()
+	err := client.Lead(leading, name, func(work context.Context) error {
+		cancel()
+		waitForClose(t, "the stop", work.Done())
+		// Longer than the validity that the lease had before the stop.
+		short, stop := context.WithTimeout(ctx, 11*time.Second)
+		defer stop()
+		if next, err := client.Lock(short, name); err == nil || isClosed(quorate.FromContext(work).Ended()) {
+			t.Error("the lease has ended while its work drains: ", next)
+		}
+		return nil
+	})
+	testbed.Check(t, err)
+}
+
 func TestExitAtEnd(t *testing.T) {
 	t.Parallel()
 	holder := func(t *testing.T, agent *testbed.Agent, env ...string) *testbed.Process {
