@@ -43,11 +43,20 @@ impl Ending {
 
 impl Pair {
     pub fn start(ttl: Duration, has_status_files: bool) -> Self {
+        Self::start_with(ttl, has_status_files, |_, launch| launch)
+    }
+
+    /// `configure` gets the identity and the command line of each candidate.
+    pub fn start_with(
+        ttl: Duration,
+        has_status_files: bool,
+        configure: impl Fn(&str, Launch) -> Launch,
+    ) -> Self {
         let voters = Voters::warmed_up(3, ttl);
         let network: Vec<_> = voters.servers.iter().map(|server| Forwarder::to(server.port())).collect();
         let folder = tempfile::tempdir().unwrap();
         let start = |identity: &str, urls: Vec<(&str, String)>| {
-            let launch = Launch::new(identity, urls, ttl);
+            let launch = configure(identity, Launch::new(identity, urls, ttl));
             let file = folder.path().join(identity);
             if has_status_files { launch.flag("--status-file", file.to_str().unwrap()) } else { launch }
                 .start()
