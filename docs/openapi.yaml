@@ -4,8 +4,8 @@ info:
   version: 0.8.0
   summary: The HTTP API of `quorate run`, `quorate exec` and `quorate agent`.
   description: |
-    A path that takes GET also takes HEAD and OPTIONS, with the same status code. Other methods get 405, and other
-    paths 404. Later versions may add fields to responses.
+    A path that takes GET also takes HEAD and OPTIONS, with the same status code, except that `OPTIONS /` gets that of
+    `/readyz`. Other methods get 405, and other paths 404. Later versions may add fields to responses.
 
     How to use it: docs/reference/http-api.md, and docs/libraries/http.md for the leases.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
@@ -145,8 +145,9 @@ paths:
       parameters: [$ref: "#/components/parameters/PromisedTime", $ref: "#/components/parameters/Election"]
       responses:
         "200":
-          description: It leads. Under `quorate run`, nobody else leads within `forMs`.
+          description: It leads, and nobody else leads within `forMs`.
           headers:
+            Quorate-Promise-Ms: { $ref: "#/components/headers/Promise" }
             Quorate-Term: { $ref: "#/components/headers/Term" }
             Quorate-Leader: { $ref: "#/components/headers/Leader" }
             Quorate-Validity-Ms: { $ref: "#/components/headers/Validity" }
@@ -172,7 +173,7 @@ paths:
         - { name: term, in: query, required: true, schema: { $ref: "#/components/schemas/Term" } }
         - name: forMs
           in: query
-          description: The maximum duration of your operation. The default is the rest of the lease. 0 only verifies the term.
+          description: The maximum duration of your operation, which is promised in full or refused. The default is the rest of the lease. 0 only verifies the term.
           schema: { type: integer, minimum: 0 }
         - $ref: "#/components/parameters/Election"
       responses:
@@ -180,15 +181,16 @@ paths:
           description: A majority confirmed the term after the request arrived.
           headers:
             Quorate-Term: { $ref: "#/components/headers/Term" }
+            Quorate-Promise-Ms: { $ref: "#/components/headers/Promise" }
             Quorate-Validity-Ms:
-              description: Nobody else leads for this long, counted from before the request was sent. It may be less than `forMs`.
+              description: The same as `Quorate-Promise-Ms`.
               required: true
               schema: { $ref: "#/components/schemas/Milliseconds" }
           content: { text/plain: { schema: { type: string } } }
-        "400": { $ref: "#/components/responses/Text", description: "`term` or `forMs` is not a whole number, or no election is named." }
+        "400": { $ref: "#/components/responses/Text", description: "`term` or `forMs` is not valid, or no election is named." }
         "404": { $ref: "#/components/responses/NoSuchElection" }
         "409": { $ref: "#/components/responses/Text", description: A majority confirmed another term. }
-        "503": { $ref: "#/components/responses/Text", description: "This candidate does not lead, is stopping and promises no more time, or no majority responded." }
+        "503": { $ref: "#/components/responses/Text", description: "This candidate does not lead, is stopping, has less than `forMs` left, or no majority responded." }
 
   /status:
     get:
@@ -287,8 +289,13 @@ paths:
         - $ref: "#/components/parameters/Quorum"
         - $ref: "#/components/parameters/Election"
       responses:
-        "200": { $ref: "#/components/responses/Text", description: Ready. }
-        "400": { $ref: "#/components/responses/Text", description: "`role`, `forMs` or `quorum` is not valid, or a parameter looks like a mistyped `role`." }
+        "200":
+          description: Ready. It has the headers if the request asks for the leader.
+          headers:
+            Quorate-Promise-Ms: { $ref: "#/components/headers/Promise" }
+            Quorate-Term: { $ref: "#/components/headers/Term", description: "The term, unless the candidate leads several of the elections." }
+          content: { text/plain: { schema: { type: string } } }
+        "400": { $ref: "#/components/responses/Text", description: "`role`, `forMs` or `quorum` is not valid or mistyped, or `forMs` is above 0 in a check that standbys pass." }
         "404": { $ref: "#/components/responses/NoSuchElection" }
         "503": { $ref: "#/components/responses/Text", description: Not ready. }
 
@@ -377,8 +384,8 @@ components:
       name: forMs
       in: query
       description: |
-        Only for `quorate run`: for how long nobody else leads after this candidate has said that it leads. At most `timing.stopGrace`.
-        The default is 3000, or that limit if it is lower. A client that only watches gives 0. In a pod, SIGTERM ends the promise.
+        For how long nobody else leads after this candidate has said that it leads. At most `timing.stopGrace`. The default is 3000,
+        or that limit if it is lower. Under `exec` and `agent` it is 0, except at `/leaderz`. A client that only watches gives 0.
       schema: { type: integer, minimum: 0 }
     Quorum:
       name: quorum
@@ -392,6 +399,9 @@ components:
       schema: { $ref: "#/components/schemas/ChosenLeaseId" }
 
   headers:
+    Promise:
+      description: Nobody else leads for this long, counted from before the request was sent.
+      schema: { $ref: "#/components/schemas/Milliseconds" }
     Term:
       description: The term of the leader that this candidate knows.
       schema: { $ref: "#/components/schemas/Term" }
@@ -417,7 +427,10 @@ components:
       description: The request is from a browser, has a wrong token, or comes from another host or through a proxy without one.
       content: { text/plain: { schema: { type: string } } }
     Root:
-      description: The page, or the leader's name.
+      description: The page, or the leader's name. It has the headers if it says that this candidate leads.
+      headers:
+        Quorate-Promise-Ms: { $ref: "#/components/headers/Promise" }
+        Quorate-Term: { $ref: "#/components/headers/Term" }
       content:
         text/html: { schema: { type: string } }
         application/json:

@@ -67,7 +67,7 @@ def main() -> None:
             stack.enter_context(voter.held_to(arguments.millicores / 1000))
         fleet.measure(f"{count} start", count, lambda: fleet.roll_out("old", count))
         fleet.measure(f"{half} roll out", half, lambda: fleet.roll_out("new", half))
-        stopped = sum(pod.total("worker_stops_total") > 0 or not pod.get("/leaderz") for pod in fleet.pods[half:count])
+        stopped = sum(pod.total("worker_stops_total") > 0 or not pod.get("/leaderz?forMs=0") for pod in fleet.pods[half:count])
         print(f"{stopped} of {count - half} bystanders were stopped")
 
 
