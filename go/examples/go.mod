@@ -4,7 +4,7 @@ go 1.26.0
 
 require sigs.k8s.io/controller-runtime v0.24.1
 
-require quorate.dev/go v0.8.0
+require quorate.dev/go v0.9.0
 
 require (
 	github.com/go-logr/logr v1.4.3
@@ -12,7 +12,7 @@ require (
 	k8s.io/apimachinery v0.36.3
 	k8s.io/client-go v0.36.3
 	k8s.io/klog/v2 v2.140.0
-	quorate.dev/go/operator v0.8.0
+	quorate.dev/go/operator v0.9.0
 )
 
 replace (

@@ -10,7 +10,7 @@ require (
 	k8s.io/client-go v0.36.3
 	k8s.io/klog/v2 v2.140.0
 	k8s.io/utils v0.0.0-20260210185600-b8788abfbbc2
-	quorate.dev/go v0.8.0
+	quorate.dev/go v0.9.0
 )
 
 // Only for work in this repository: Go ignores it in a dependency.
