@@ -363,8 +363,6 @@ fn run_supports_kill_and_exit_watchdogs() {
     eventually("it leads again", || agent.leads());
 
     let elector = elector(&agent);
-    // The first change of the file may be the election itself, for which another task has yet to arm the watchdog.
-    fixture.wait_for_renewal("kill");
     fixture.wait_for_renewal("kill");
     send_signal(elector, Signal::SIGSTOP);
     let until = fixture.lease_deadline("kill").unwrap();

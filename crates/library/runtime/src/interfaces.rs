@@ -7,12 +7,16 @@ use std::time::Duration;
 
 use quorate_proto::{EndReason, KnownVoter, Term, VoterRequest};
 use quorate_redis::{Reply, Scope, Voter, Warnings};
+use quorate_work_contract::Claim;
 
 /// A boxed future, which object-safe traits can return.
 pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Work that must have stopped before the lease is released.
 pub trait Work: Send + 'static {
+    /// Called before anybody can learn that this candidate leads. Must not block.
+    fn prepare(&mut self, _claim: &Claim) {}
+
     /// Called when this candidate becomes the leader. Must not block.
     fn start(&mut self, _term: Term) {}
 

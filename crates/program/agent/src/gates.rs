@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Term, whole_ms};
-use quorate_runtime::{BoxFuture, Work, WorkEvent, WorkHandle};
-use quorate_supervisor::gate::{CLOSE_GRACE_PERIOD, Gate, GateKind};
+use quorate_runtime::{BoxFuture, Claim, Work, WorkEvent, WorkHandle};
+use quorate_supervisor::gate::{CLOSE_GRACE_PERIOD, Gate, GateKind, kill_timer};
 use quorate_supervisor::processes;
 use tokio::time::timeout;
 
@@ -33,6 +33,11 @@ pub(crate) struct Gates {
 }
 
 impl Work for Gates {
+    fn prepare(&mut self, claim: &Claim) {
+        // The watchdog's own task tries again, and ends the process if that fails, too.
+        let _ = kill_timer::arm_watchdog(claim);
+    }
+
     fn start(&mut self, term: Term) {
         self.all.iter_mut().for_each(|gate| gate.open(term));
     }

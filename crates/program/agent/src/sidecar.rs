@@ -99,12 +99,14 @@ pub fn run(
         CampaignOptions::default(),
         |CampaignContext { directory, .. }| {
             let only = if is_election_set { None } else { directory.all().pop() };
+            kill_timer::create_watchdog(kind, deadline_sender)
+                .context("cannot create the watchdog's kernel timer")?;
             let watchdog = async move {
                 let Some(only) = only else { return pending().await };
                 let leadership = LocalLeadership { handle: only.work.clone(), slot: 0 };
-                kill_timer::run_watchdog(&leadership, kind, deadline_sender)
+                kill_timer::run_watchdog(&leadership, kind)
                     .await
-                    .context("cannot create the watchdog's kernel timer")
+                    .context("cannot set the watchdog's kernel timer")
             };
 
             let checks = worker_health(&config, settings).map(|health| health.start(AllElections(directory)));

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{Candidate, Cooldown, EndReason, Moment, Now, Term, whole_ms};
+use quorate_work_contract::Claim;
 
 use super::follow_ups::FollowUp;
 use super::reporter::{ACTIONS_TARGET, Reporter, milliseconds};
@@ -122,6 +123,13 @@ impl<W: Work> Leadership<W> {
             reporter.handle.record_gap(term, gap);
         }
         reporter.record_unreleased(term);
+        self.work.prepare(&Claim::new(
+            term,
+            now.at,
+            now.wall_us,
+            until,
+            reporter.handle.candidate_info().margins,
+        ));
         reporter.handle.elected(now, term, until, reason);
         self.work.start(term);
         reporter.count(MetricEvent::Attempt(AttemptResult::Won));

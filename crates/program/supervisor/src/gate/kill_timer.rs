@@ -7,6 +7,7 @@
 //! which knows the same instant, kills the work. A process that is not suspended disarms the timer itself,
 //! between the hard deadline and the timer's expiry.
 
+use std::cell::RefCell;
 use std::io;
 use std::time::Duration;
 
@@ -24,6 +25,12 @@ use crate::guardian::DeadlineSender;
 
 /// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
 const LOG_TARGET: &str = "quorate_supervisor::gate::fence";
+
+thread_local! {
+    /// The timer of a candidate without a command. Its election and its watchdog run on one thread, and both
+    /// arm the timer. They cannot share it otherwise, because an election must be `Send`, and a timer is not.
+    static WATCHDOG_TIMER: RefCell<Option<KillTimer>> = const { RefCell::new(None) };
+}
 
 /// The timer that kills this process before its lease ends. The timer does not survive an `execve`.
 pub(super) struct KillTimer {
@@ -105,23 +112,38 @@ fn kill_time(claim: &Claim) -> Moment {
     claim.hard.plus(claim.until.leader_elapsed(claim.hard) / 2)
 }
 
-/// Keeps the timer that kills this process armed while a candidate without a command leads. Returns when
-/// [`Watchdog::Exit`] requires the process to end, or with an error. The future is not `Send`, because it
-/// owns a timer.
+/// Creates the timer of a candidate without a command. Call this on the thread of its election, before that
+/// starts.
+///
+/// # Errors
+///
+/// The kernel has no timer left.
+pub fn create_watchdog(kind: Watchdog, deadline_sender: DeadlineSender) -> io::Result<()> {
+    WATCHDOG_TIMER.set(Some(KillTimer::new(kind, deadline_sender)?));
+    Ok(())
+}
+
+/// Arms the timer that [`create_watchdog`] has created on this thread, if any.
+///
+/// # Errors
+///
+/// The kernel refuses the timer, or the pipe to the guardian is full.
+pub fn arm_watchdog(claim: &Claim) -> io::Result<()> {
+    WATCHDOG_TIMER
+        .with_borrow_mut(|timer| timer.as_mut().map_or(Ok(()), |timer| timer.arm(claim, clock::now().at)))
+}
+
+/// Moves the timer of [`create_watchdog`] with each renewal, and disarms it after each leadership. Returns
+/// when [`Watchdog::Exit`] requires the process to end, or with an error.
 ///
 /// # Errors
 ///
 /// The kernel refuses a timer.
-pub async fn run_watchdog(
-    leadership: &dyn Leadership,
-    kind: Watchdog,
-    deadline_sender: DeadlineSender,
-) -> io::Result<()> {
+pub async fn run_watchdog(leadership: &dyn Leadership, kind: Watchdog) -> io::Result<()> {
     if kind == Watchdog::None {
         std::future::pending::<()>().await;
     }
 
-    let mut kill_timer = KillTimer::new(kind, deadline_sender)?;
     let mut alarm = DeadlineTimer::new()?;
     let mut deadline_changes = leadership.deadline_changes();
 
@@ -129,7 +151,7 @@ pub async fn run_watchdog(
         let now = clock::now().at;
         match leadership.claim() {
             Some(claim) if !claim.is_past_hard_deadline(now) => {
-                kill_timer.arm(&claim, now)?;
+                arm_watchdog(&claim)?;
                 tokio::select! {
                     fired = alarm.wait(claim.hard, now) => fired?,
                     _ = deadline_changes.changed() => {}
@@ -139,7 +161,7 @@ pub async fn run_watchdog(
             // No kill is needed: this process is running, and stopped reporting itself as leader at the soft
             // deadline.
             Some(_) | None => {
-                kill_timer.disarm()?;
+                WATCHDOG_TIMER.with_borrow_mut(|timer| timer.as_mut().map_or(Ok(()), KillTimer::disarm))?;
                 drop(deadline_changes.changed().await);
             }
         }
