@@ -2,10 +2,12 @@
 
 use quorate_testkit::candidate::{boot_time, since};
 use quorate_testkit::process::outcome;
+use serde_json::Value;
 
 use super::documented::Terminal;
-use super::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, eventually, is_ready};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, eventually, is_ready, name};
 use super::rollouts::released_chart;
+use super::work_log::{WorkLog, await_old_pods_deleted};
 
 /// The label `version` decides what the work does.
 const WORKER: &str = r#"
@@ -122,4 +124,49 @@ fn pipeline_check_rejects_bad_releases_and_recovery_restores_revision() {
     terminal.run(&format!("set -e\n{recovery}"));
     pipeline.assert_passes("good");
     println!("measured: recovery until the check has passed: {:.1?}", since(begun));
+}
+
+/// With `minReadySeconds`, Kubernetes keeps pods of both old revisions for over a minute after the new one has begun.
+#[test]
+#[ignore = "tier 3"]
+fn old_revisions_leave_work_with_new_one_after_rollback_and_change_of_readiness() {
+    let namespace = TestNamespace::new("old-revisions");
+    let work_log = WorkLog::start(&namespace);
+    let pipeline = Pipeline {
+        namespace: &namespace,
+        terminal: Terminal::new(&namespace).at_page("reference/rollouts.md"),
+    };
+    let terminal = &pipeline.terminal;
+    terminal.run("helm install leader charts/quorate --set replicas=0,bundledVoters.enabled=true --wait");
+    let release = |version: &str, readiness: &str, min_ready_s: u32| {
+        let mut worker: Value = serde_yaml::from_str(include_str!("billing.yaml")).unwrap();
+        worker["spec"]["minReadySeconds"] = min_ready_s.into();
+        worker["spec"]["template"]["metadata"]["labels"]["version"] = version.into();
+        let inject = format!("quorate inject --release leader --readiness {readiness}");
+        terminal.run(&format!("{inject} <<'END' | kubectl apply -f -\n{worker}\nEND"));
+    };
+    release("first", "leader", 0);
+    pipeline.assert_passes("first");
+    release("second", "leader", 0);
+    pipeline.await_ready("second");
+
+    // The first revision is still proven, so it gets no trial, and the leader of the second stays.
+    terminal.run("kubectl rollout undo deployment/billing");
+    eventually("the rollback waits for the leader", TEST_TIMEOUT, || {
+        let first = namespace.pods("version=first");
+        first.len() == 3
+            && first.iter().all(|pod| pod["status"]["phase"] == "Running")
+            && pipeline.pods("second") == 1
+    });
+
+    release("third", "candidate", 30);
+    eventually("the new revision works", TEST_TIMEOUT, || {
+        let (_, worker) = work_log.await_term_after(0);
+        namespace.pods("version=third").iter().any(|pod| name(pod) == worker)
+    });
+    assert!(pipeline.pods("first") > 0 && pipeline.pods("second") > 0, "both old revisions have pods");
+    work_log.clear();
+    terminal.run("kubectl rollout status deployment/billing --timeout=5m");
+    await_old_pods_deleted(&namespace, "app=billing");
+    assert_eq!(work_log.assert_one_at_a_time(), 1, "the new revision has kept the work");
 }

@@ -1,6 +1,8 @@
 //! How other candidates are related to this one: by workload and revision, and whether they are known to
 //! work.
 
+use std::collections::BTreeMap;
+
 use quorate_runtime::{CandidateInfo, Leader};
 
 use super::Revision;
@@ -66,16 +68,26 @@ impl PodOwner {
             .filter(|note| note.workload == self.workload && !self.is_in_other_cluster(candidate))
     }
 
-    /// The candidate's revision, if it may be [the last old pod](super::last_pod): no other pod has that
-    /// revision.
+    /// The candidate's revision, if it may be [the last old pod](super::last_pod): all other pods have this
+    /// pod's revision.
     pub(super) fn last_old_pod<'a>(
         &self,
         candidate: &'a CandidateStatus,
         others: &[&CandidateStatus],
     ) -> Option<&'a RevisionNote> {
         let note = self.revision_of(candidate)?;
-        let pods = others.iter().filter_map(|one| self.revision_of(one)).filter(|one| one.name == note.name);
+        let pods =
+            others.iter().filter_map(|one| self.revision_of(one)).filter(|one| one.id() != self.revision);
         (self.keeps_old_leader() && note.id() != self.revision && pods.count() == 1).then_some(note)
+    }
+
+    /// The revision of each other pod of this workload. A killed container's status may outlast its restart,
+    /// so pods are told apart by name.
+    pub(super) fn other_pods(&self, me: &CandidateStatus, others: &[&CandidateStatus]) -> Vec<Digest> {
+        let others = others.iter().filter(|one| one.identity != me.identity);
+        let pods: BTreeMap<_, _> =
+            others.filter_map(|one| Some((&one.identity, self.revision_of(one)?.id()))).collect();
+        pods.into_values().collect()
     }
 }
 

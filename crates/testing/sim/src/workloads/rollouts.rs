@@ -84,6 +84,11 @@ impl Deployment {
         self.releases_after_crash = false;
     }
 
+    /// Sets the strategy of the next rollout, and the readiness of new pods.
+    pub fn set_strategy(&mut self, strategy: Strategy) {
+        self.strategy = strategy;
+    }
+
     /// Deletes the pod that leads. The controller replaces it.
     pub fn evict_leader(&mut self) {
         let leader = self.world.history().tenures.last().unwrap().process;

@@ -44,6 +44,55 @@ fn rollout_with_leader_readiness_hands_over_once() {
     });
 }
 
+/// Kubernetes keeps a pod of each old revision until the second new pod is available.
+#[test]
+fn two_old_revisions_leave_work_with_new_revision() {
+    assert_led_by(&[0, 1, 2], async |world| {
+        let mut deployment = install_deployment(world, 3, Strategy::LeaderOnly).await;
+        deployment.roll_out(GOOD);
+        deployment.run(2 * TTL).await;
+        deployment.roll_back(0);
+        deployment.run(6 * SECOND).await;
+
+        deployment.set_strategy(Strategy::Default);
+        deployment.roll_out(GOOD);
+        deployment.run(2 * SECOND).await;
+        deployment.pull_image(6 * TTL);
+        deployment.run(8 * TTL).await;
+    });
+}
+
+/// A single new pod next to old standbys looks like the last old pod after a rollback.
+#[test]
+fn old_standbys_leave_work_with_first_new_pod_while_second_is_slow_to_start() {
+    assert_led_by(&[0, 1], async |world| {
+        let mut deployment = install_deployment(world, 2, Strategy::LeaderOnly).await;
+        deployment.set_strategy(Strategy::Default);
+        deployment.roll_out(GOOD);
+        deployment.run(2 * SECOND).await;
+        deployment.pull_image(7 * TTL);
+        deployment.run(8 * TTL).await;
+        assert!(deployment.is_rolled_out());
+    });
+}
+
+/// Kubernetes has deleted no old pod yet, so it starts none for the rollback.
+#[test]
+fn rollback_to_leader_readiness_during_trial_completes() {
+    assert_led_by(&[0, 1, 0], async |world| {
+        let mut deployment = install_deployment(world, 2, Strategy::LeaderOnly).await;
+        deployment.set_strategy(Strategy::Default);
+        deployment.roll_out(GOOD);
+        while holders(world).len() < 2 {
+            deployment.run(SECOND).await;
+        }
+        deployment.set_strategy(Strategy::LeaderOnly);
+        deployment.roll_back(0);
+        deployment.run(7 * TTL).await;
+        assert!(deployment.is_rolled_out());
+    });
+}
+
 #[test]
 #[ignore = "tier 3"]
 fn hung_revision_gets_one_trial_and_rollback_keeps_leader() {
