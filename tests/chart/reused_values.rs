@@ -6,6 +6,7 @@ use std::ffi::OsStr;
 use std::fs;
 use std::path::PathBuf;
 
+use quorate_testkit::last_release;
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -42,6 +43,12 @@ fn assert_renders_as_with_present_values(version: &str, files: &[PathBuf]) {
 
 #[test]
 fn values_of_last_release_render_same_objects() {
+    assert_renders_as_with_present_values(last_release(), &values_files());
+}
+
+/// A release that was upgraded from this chart still has `hardFence: ""` and `work.wrapping: ""`.
+#[test]
+fn values_with_removed_keys_render_same_objects() {
     assert_renders_as_with_present_values("0.7.0", &values_files());
 }
 

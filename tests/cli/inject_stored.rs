@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::inject::{inject, stderr_text};
 
-const VERSIONS: [&str; 3] = ["0.1.0", "0.2.0", "0.7.0"];
+const VERSIONS: [&str; 4] = ["0.1.0", "0.2.0", "0.7.0", "0.8.0"];
 
 fn fixture(name: &str) -> Vec<u8> {
     fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/cli/fixtures/injected/{name}.yaml")))
@@ -46,6 +46,12 @@ fn new_injection_replaces_that_of_each_version() {
 
 #[test]
 fn reuse_values_keeps_settings_of_last_release() {
+    let output = succeeded(inject(&fixture("0.8.0"), &["--reuse-values"]));
+    assert_eq!(objects(&output.stdout), objects(&fixture("0.8.0")));
+}
+
+#[test]
+fn reuse_values_keeps_settings_and_image_of_earlier_release() {
     let output = succeeded(inject(&fixture("0.7.0"), &["--reuse-values"]));
     let without_new_parameter = String::from_utf8_lossy(&output.stdout).replace("?quorum=required", "");
     assert_eq!(objects(without_new_parameter.as_bytes()), objects(&fixture("0.7.0")));

@@ -72,20 +72,18 @@ fn assert_example_of_last_release_upgrades_and_rolls_back(helm: &str) {
     );
     let example = Example::install(&namespace, helm, &install);
     let mut leader = example.await_rollout();
-    assert!(example.error(UPGRADE).contains("To keep it, add --set election=orders."));
 
-    let upgrade = format!("{UPGRADE} --set election=orders --wait");
+    // The annotation replaces the pods even if both charts render the same template.
+    let upgrade = format!("{UPGRADE} --set podAnnotations.release=next --wait");
     for command in [&upgrade, "helm rollback leader 1", &upgrade] {
         let endpoints = EndpointWatch::start(&namespace);
         example.terminal.run(command);
         let successor = example.await_rollout();
         // The watch fails if two pods get traffic at once.
         println!("measured: after {leader}, these got traffic: {:?}", endpoints.pods_until(&successor));
-        assert!(has_policy_for_worker(&namespace));
+        assert!(!has_policy_for_worker(&namespace));
         leader = successor;
     }
-    example.terminal.run(&format!("{REUSE} --set networkPolicy.keepOpenPorts=false"));
-    assert!(!has_policy_for_worker(&namespace));
 }
 
 #[test]

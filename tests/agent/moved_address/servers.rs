@@ -1,13 +1,13 @@
-//! The rule on servers that are distant, full, sharded or old, with a changing password, and next to the last release.
+//! The rule on servers that are distant, full, sharded or old, and with a changing password.
 
+use quorate_testkit::Version;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::sharded::{Hashing, ShardedEndpoint};
-use quorate_testkit::{Version, released_program};
 
 use super::elections::assert_newcomer_waits;
 use super::fixture::{Fixture, PASSWORD, Target, is_reserved};
-use super::{MOVED, TIME_TO_WIN, TTL, assert_logged, side_by_side};
+use super::{TIME_TO_WIN, TTL, side_by_side};
 
 fn assert_move_is_safe(mut fixture: Fixture) {
     fixture.move_address();
@@ -102,22 +102,6 @@ fn kept_connection_logs_in_with_each_new_password() {
     fixture.watch(TIME_TO_WIN);
     assert!(is_reserved(&fixture.new, "orders"));
     assert_move_is_safe(fixture);
-}
-
-#[test]
-#[ignore = "tier 3: needs the last release"]
-fn candidates_of_last_release_stay_standbys_on_both_servers() {
-    let Some(released) = released_program() else { return };
-    let mut fixture = Fixture::new(Target::Replica);
-    fixture.start("leader");
-    fixture.await_leader();
-    fixture.add(fixture.launch("standby").with_program(&released));
-    eventually("the standby sees it", || fixture.candidate("standby").sees_leader("leader"));
-    fixture.move_address();
-    fixture.watch(TIME_TO_WIN);
-    assert_logged(fixture.candidate("leader"), [(MOVED, 1)]);
-    let newcomer = fixture.launch("newcomer").with_program(&released);
-    assert_newcomer_waits(&mut fixture, newcomer);
 }
 
 #[test]
