@@ -44,8 +44,6 @@ const TIPS: &[(Place, &str, &str)] = &[
         "give the file without a flag, as in 'quorate inject --release NAME FILE'"),
     (In("inject"), "--ttl --lease-duration",
         "write --options '--ttl 15s'"),
-    (In("inject"), "--wrapping",
-        "leave this flag out: every image gets the same manifests (docs/operate/upgrading.md)"),
     (In("resign"), "--voter",
         "'quorate resign' asks a candidate: run it on the leader's host, or add '--address'; 'quorate switchover' asks the voters"),
     (WithFlag("config"), "-f --file",
@@ -58,8 +56,6 @@ const TIPS: &[(Place, &str, &str)] = &[
         "for TLS, begin the voter's URL with rediss://, and name your own CA with '--ca-file FILE'"),
     (WithFlag("listen"), "--port",
         "'--listen IP:PORT' sets the address of the HTTP API; the port of Redis is part of '--voter'"),
-    (WithFlag("watchdog"), "--hard-fence",
-        "write '--watchdog'"),
     // The flags of client-go's example, of Kubernetes' own components, and of controller-runtime.
     (WithFlag("ttl"), "--lease-duration --leader-elect-lease-duration",
         "'--ttl 15s' sets the duration of the lease"),

@@ -124,7 +124,6 @@ fn invalid_flags_are_refused_without_printing_manifests() {
         (&["--release=leader", "--election= a"], 2, "election"),
         (&["--release=leader", "--agent", "--traffic=leader"], 2, "cannot be combined with an agent"),
         (&["--release=leader", "--election=shard-{0..3}", "--traffic=leader"], 2, "many elections"),
-        (&["--release=leader", "--wrapping=0.6"], 2, "unexpected argument '--wrapping'"),
         (&["--release=leader", "--insecure-registry=registry/path"], 2, "without a path"),
     ] {
         let output = inject(format!("{{\"kind\": \"Service\"}}\n{WORKLOAD}").as_bytes(), flags);

@@ -264,8 +264,6 @@ fn wrong_try_names_right_one_and_stays_refused() {
         ("run redis://host", "'--voter a=redis://"),
         ("check --password secret", "'--password-file FILE'"),
         ("status --cacert ca.pem", "'--ca-file FILE'"),
-        ("exec --hard-fence kill -- true", "'--watchdog'"),
-        ("inject --wrapping 0.6", "leave this flag out"),
         ("run --port 8080", "'--listen IP:PORT'"),
         ("run --lease-duration 15s", "'--ttl 15s'"),
         ("run --leader-elect-renew-deadline=10s", "only '--ttl'"),

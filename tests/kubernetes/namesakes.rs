@@ -113,7 +113,6 @@ fn stale_label_is_removed_during_change_of_voters() {
     assert_eq!(pods.labels(), [true, false]);
 }
 
-/// 0.7.0 writes the same label and annotations, except for the voters.
 #[test]
 fn stale_label_without_voters_annotation_is_removed() {
     let voters = Voters::warmed_up(3, TTL);

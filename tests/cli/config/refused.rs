@@ -462,14 +462,6 @@ fn invalid_publisher_settings_are_refused() {
 }
 
 #[test]
-fn hard_fence_is_refused() {
-    ConfigFixture::valid_with("")
-        .variable("QUORATE_HARD_FENCE", "kill")
-        .assert_refused_with(&["QUORATE_HARD_FENCE", "rename it to QUORATE_WATCHDOG"]);
-    ConfigFixture::valid_with("hardFence: kill\n").assert_refused_with(&["hardFence", "unknown key"]);
-}
-
-#[test]
 fn watchdog_and_status_file_are_validated() {
     for off in ["", "watchdog: none\nstatusFile: \"\"\n"] {
         let printed = ConfigFixture::valid_with(off).assert_accepted();

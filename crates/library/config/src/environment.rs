@@ -21,7 +21,6 @@ use super::service_flags;
 use super::values::Values;
 
 const PREFIX: &str = "QUORATE_";
-const REFUSED_VARIABLE: &str = "QUORATE_HARD_FENCE";
 
 /// Variables that `quorate exec` passes to its command and that belong to no configuration key. At least one
 /// of them is always set, so they show that this process runs under `exec`.
@@ -113,17 +112,9 @@ pub(crate) fn read(environment: &Environment, values: &mut Values, problems: &mu
         }
     }
 
-    // A warning would not do: `run` would go on without its watchdog.
-    if environment.raw(REFUSED_VARIABLE).is_some() {
-        let origin = Origin::Environment { name: REFUSED_VARIABLE.to_owned() };
-        problems
-            .push(Problem::new(keys::WATCHDOG, "is not read", "rename it to QUORATE_WATCHDOG").at(&origin));
-    }
-
     environment
         .variables
         .keys()
-        .filter(|name| *name != REFUSED_VARIABLE)
         .filter_map(|name| unknown_variable_warning(&name.to_string_lossy()))
         .collect()
 }

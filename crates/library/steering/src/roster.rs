@@ -23,8 +23,6 @@ use crate::notes::shorten_to_fit;
 use crate::pacing::NOTE_TTL_INTERVALS;
 use crate::revision::{RevisionNote, RevisionStatus};
 
-/// What this version of Quorate writes as [`CandidateStatus::notes_version`].
-pub(crate) const NOTES_VERSION: u8 = 1;
 /// How much later than planned a running candidate may write its status, because voters are slow.
 const WRITE_GRACE: Duration = Duration::from_secs(2);
 
@@ -42,7 +40,8 @@ pub struct CandidateStatus {
     /// How old the status was when it was read, if the candidate should have written a newer one by then.
     #[serde(skip)]
     pub silent_ms: Option<u64>,
-    /// For how long voters keep the status, from which readers work out its age. The last release omits it.
+    /// For how long voters keep the status, from which readers work out its age.
+    /// A status that is too long omits it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) kept_ms: Option<u64>,
     /// The candidate's configured name, which operators see.
@@ -82,9 +81,6 @@ pub struct CandidateStatus {
     /// The candidate is configured with `formerVoters`, so it keeps working during a change of voters.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_former_voters: bool,
-    /// The version of the status format. The last release takes slower paths next to a candidate without it.
-    #[serde(default)]
-    pub notes_version: u8,
     /// The state of the candidate's work. `None`: it has no command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]

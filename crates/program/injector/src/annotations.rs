@@ -134,7 +134,6 @@ mod tests {
         let refusal = |name| flags(&[(name, "a")]).err().unwrap_or_default();
         assert!(refusal("Elction").ends_with("did you mean quorate.dev/election?"));
         assert!(refusal("release").contains("remove it. The options are agent, command,"));
-        assert!(refusal("wrapping").starts_with("the annotation quorate.dev/wrapping is unknown: remove it"));
     }
 
     #[test]

@@ -11,7 +11,7 @@ use quorate_runtime::{CandidateInfo, SteeringHandle};
 use super::obstacle::Obstacle;
 use crate::notes::digest::Digest;
 use crate::placement::SteeringEntries;
-use crate::roster::{CandidateStatus, NOTES_VERSION, note_name};
+use crate::roster::{CandidateStatus, note_name};
 
 /// A candidate is too far from the voters to keep a lease if its round trips exceed the voter timeout divided
 /// by this value.
@@ -66,7 +66,6 @@ impl LocalCandidate {
                 address,
                 owner: info.owner.clone(),
                 priority,
-                notes_version: NOTES_VERSION,
                 has_former_voters: !info.voters.list().former().is_empty(),
                 ..CandidateStatus::default()
             },

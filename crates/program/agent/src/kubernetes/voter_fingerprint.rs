@@ -35,7 +35,7 @@ impl VoterFingerprint {
     }
 
     /// Whether `annotation` proves that a label belongs to a separate election. A missing or unreadable
-    /// annotation proves nothing, because 0.7.0 writes none and its stale labels must still be removed.
+    /// annotation proves nothing, so that a stale label is still removed.
     pub(super) fn is_foreign(&self, annotation: Option<&str>) -> bool {
         let other = annotation.and_then(|text| serde_json::from_str::<Self>(text).ok());
         other.is_some_and(|other| {
