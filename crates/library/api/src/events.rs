@@ -8,7 +8,9 @@ use std::task::{Context, Poll};
 use futures_util::stream::{self, BoxStream, Stream, StreamExt};
 use quorate_host::clock;
 use quorate_proto::Term;
-use quorate_runtime::{ElectionEvent, ElectionEventKind, ElectionHandle, ElectionProgress, Leader};
+use quorate_runtime::{
+    ElectionEvent, ElectionEventKind, ElectionHandle, ElectionProgress, EventReason, Leader,
+};
 use quorate_steering::Directory;
 use serde::Serialize;
 use tokio::sync::broadcast::error::RecvError;
@@ -156,6 +158,7 @@ impl Subscription {
         let ElectionEvent { id, kind, term, validity_remaining_ms: _, reason, leader } = event;
         self.last_id = id;
         let election = self.handle.candidate_info().election.clone();
+        let reason = reason.map(EventReason::word);
         Event { election, kind: EventKind::of(kind), term, reason, leader, missed }
     }
 }

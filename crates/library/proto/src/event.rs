@@ -176,17 +176,29 @@ pub enum EndReason {
     HeldTooLong,
 }
 
-/// The name of an [`EndReason`] in JSON, logs and labels.
-#[must_use]
-pub fn end_reason_str(reason: EndReason) -> &'static str {
-    match reason {
-        EndReason::Resigned => "resigned",
-        EndReason::Lapsed => "lapsed",
-        EndReason::Lost => "lost",
-        EndReason::ClockDiverged => "clock_diverged",
-        EndReason::ClockStood => "clock_stood",
-        EndReason::HeldTooLong => "held_too_long",
-    }
+/// Like `words!`, but adds no items to [`EndReason`], which is part of the public API. The match keeps the list complete.
+macro_rules! end_reasons {
+    ($($reason:ident = $word:literal,)*) => {
+        /// Every [`EndReason`].
+        pub const END_REASONS: &[EndReason] = &[$(EndReason::$reason,)*];
+
+        /// The name of an [`EndReason`] in JSON, logs and labels.
+        #[must_use]
+        pub fn end_reason_str(reason: EndReason) -> &'static str {
+            match reason {
+                $(EndReason::$reason => $word,)*
+            }
+        }
+    };
+}
+
+end_reasons! {
+    Resigned = "resigned",
+    Lapsed = "lapsed",
+    Lost = "lost",
+    ClockDiverged = "clock_diverged",
+    ClockStood = "clock_stood",
+    HeldTooLong = "held_too_long",
 }
 
 /// The kinds of epoch reset.

@@ -8,6 +8,7 @@ pub mod balance;
 mod candidate;
 mod decision;
 mod digits;
+mod ending;
 mod event;
 mod format;
 mod identity;
@@ -31,9 +32,10 @@ mod words;
 
 pub use candidate::{CHECKS_INVARIANTS, Candidate, KnownVoter, SharedPolls, WaitEstimate};
 pub use decision::{AttemptFailure, Decision, VoterEligibility, WaitReason};
+pub use ending::{Ending, EndingKind};
 pub use event::{
-    Action, CandidateSettings, Cooldown, EndReason, Event, Mismatch, Randomness, RequestId, ResetKind,
-    ResetPolicy, VoterIndex, VoterView, end_reason_str,
+    Action, CandidateSettings, Cooldown, END_REASONS, EndReason, Event, Mismatch, Randomness, RequestId,
+    ResetKind, ResetPolicy, VoterIndex, VoterView, end_reason_str,
 };
 pub use format::{FORMAT, FORMAT_1, trust_mode_of_stored_format};
 pub use list_version::{ListStage, ListVersion, VersionComparison};

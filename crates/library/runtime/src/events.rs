@@ -4,8 +4,10 @@ use quorate_proto::words;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use quorate_proto::Term;
-use serde::{Deserialize, Serialize};
+use quorate_proto::{EndReason, Term, end_reason_str};
+use serde::{Deserialize, Serialize, Serializer};
+
+use crate::metrics_sink::ElectionReason;
 
 /// A description of a leader. Only the term is authoritative: the leader reports the other details itself.
 #[derive(Clone, Debug, Serialize)]
@@ -154,6 +156,35 @@ words! {
     }
 }
 
+/// The cause of an [`ElectionEvent`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EventReason {
+    /// Why this candidate could be elected.
+    Elected(ElectionReason),
+    /// A renewal has ended the jeopardy.
+    Renewed,
+    /// Why the leadership is ending, or has ended.
+    Ended(EndReason),
+}
+
+impl EventReason {
+    /// The reason's word in JSON and in the public API.
+    #[must_use]
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Elected(reason) => reason.word(),
+            Self::Renewed => "renewed",
+            Self::Ended(reason) => end_reason_str(reason),
+        }
+    }
+}
+
+impl Serialize for EventReason {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(self.word())
+    }
+}
+
 /// One event on `/watch`. All fields except `id` and `kind` form the JSON payload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -169,7 +200,7 @@ pub struct ElectionEvent {
     /// The remaining validity of this candidate when the event was sent; 0 if it does not lead.
     pub validity_remaining_ms: u64,
     /// The cause of the event, such as `expired` or `renewed`.
-    pub reason: Option<&'static str>,
+    pub reason: Option<EventReason>,
     /// Who leads now, as far as this candidate knows.
     pub leader: Option<Leader>,
 }

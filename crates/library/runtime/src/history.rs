@@ -1,15 +1,14 @@
 //! An entry of the history, with a typed ending and real times. Both become text only in JSON, and in the
 //! public [`Tenure`]. The steering crate stores the entries at the voters.
 
-mod ending;
 mod wall_time;
 
 use std::time::Duration;
 
 use quorate_proto::Term;
+pub use quorate_proto::{Ending, EndingKind};
 use serde::{Deserialize, Serialize};
 
-pub use self::ending::{Ending, EndingKind};
 pub use self::wall_time::WallTime;
 use crate::Tenure;
 
@@ -33,6 +32,7 @@ pub struct HistoryEntry {
     /// Only ever inferred, from the next entry.
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub ended_before: Option<WallTime>,
+    #[serde(default, with = "ending_word")]
     pub ended: Option<Ending>,
     pub by: Option<String>,
     pub nobody_led_ms: Option<f64>,
@@ -139,6 +139,23 @@ impl HistoryEntry {
     }
 }
 
+mod ending_word {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use super::Ending;
+    use crate::printable;
+
+    #[expect(clippy::ref_option, reason = "serde calls it with a reference")]
+    pub(super) fn serialize<S: Serializer>(ending: &Option<Ending>, to: S) -> Result<S::Ok, S::Error> {
+        ending.as_ref().map(Ending::word).serialize(to)
+    }
+
+    /// The word is untrusted, and is made printable.
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Ending>, D::Error> {
+        Ok(Option::<String>::deserialize(from)?.map(|word| Ending::from_word(&printable(&word))))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
@@ -154,6 +171,11 @@ mod tests {
             assert_eq!(serde_json::to_string(&entry).unwrap(), stored);
             assert_eq!(serde_json::to_string(&entry.into_tenure()).unwrap(), stored);
         }
-        assert_eq!(Ending::from_word("\u{1b}[2J").word(), r"\u{1b}[2J");
+    }
+
+    #[test]
+    fn stored_ending_is_made_printable() {
+        let ending = ending_word::deserialize(serde_json::json!("\u{1b}[2J")).unwrap();
+        assert_eq!(ending.unwrap().word(), r"\u{1b}[2J");
     }
 }

@@ -54,7 +54,9 @@ pub use ask_all::ask_all;
 pub use ballot_note::{BallotStore, NotedBallot, log_crash_costs_ttl};
 pub use candidate_info::CandidateInfo;
 pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecord};
-pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
+pub use events::{
+    ElectionEvent, ElectionEventKind, EventReason, HolderInfo, Leader, Transition, printable, rfc3339,
+};
 pub use gate_metrics::{PublisherErrorKind, PublisherName};
 pub use handle::{
     DriverHandle, ElectionHandle, EventSink, LeaderChange, OpenPromise, PromiseHandle, SteeringHandle,
@@ -64,8 +66,7 @@ pub use history::{Ending, EndingKind, HistoryEntry, WallTime};
 pub use idle_polls::poll_voters;
 pub use interfaces::{BoxFuture, NoWork, ScopedVoter, Work};
 pub use metrics_sink::{
-    AttemptResult, END_REASONS, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_reason_str,
-    reset_kind_str,
+    AttemptResult, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_reason_str, reset_kind_str,
 };
 pub use node_resources::NodeResources;
 pub use observed::{ObservedLeader, Rival, VoterState};

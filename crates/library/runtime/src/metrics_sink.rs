@@ -35,7 +35,6 @@ words! {
 }
 
 pub use quorate_proto::end_reason_str;
-pub use quorate_work_contract::END_REASONS;
 
 /// The word for a kind of epoch reset in JSON, logs and labels.
 #[must_use]

@@ -5,15 +5,6 @@ use std::time::Duration;
 
 use quorate_proto::{EndReason, Moment, Term};
 
-/// Every reason for which an election's leadership can end.
-pub const END_REASONS: [EndReason; 5] = [
-    EndReason::Resigned,
-    EndReason::Lapsed,
-    EndReason::Lost,
-    EndReason::ClockDiverged,
-    EndReason::ClockStood,
-];
-
 /// How long before its end a leadership is given up. Both margins are configured, and measured by this host's
 /// clocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,7 +11,7 @@ mod state;
 mod status;
 mod watchdog;
 
-pub use claim::{Claim, END_REASONS, Margins, StopDecision};
+pub use claim::{Claim, Margins, StopDecision};
 pub use failure::FailureCause;
 pub use state::{CutOff, JobEnd, RunResult, WorkEnd, WorkState};
 pub use status::{CooldownCause, WorkEvent, WorkResults, WorkStatus};

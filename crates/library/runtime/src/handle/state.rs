@@ -14,9 +14,8 @@ use super::{ElectionHandle, EventSink, SteeringHandle};
 use crate::admission::Admission;
 use crate::ballot_note::BallotNote;
 use crate::candidate_info::CandidateInfo;
-use crate::events::{ElectionEvent, ElectionEventKind};
+use crate::events::{ElectionEvent, ElectionEventKind, EventReason};
 use crate::inbox::Inbox;
-use crate::metrics_sink::end_reason_str;
 use crate::observed::CandidateActivity;
 use crate::view::ElectionView;
 
@@ -83,7 +82,13 @@ impl SharedState {
         if std::mem::replace(&mut view.observations.is_jeopardy_reported, true) {
             return None;
         }
-        self.publish(view, now, ElectionEventKind::Jeopardy, Some(claim.term), Some(end_reason_str(reason)));
+        self.publish(
+            view,
+            now,
+            ElectionEventKind::Jeopardy,
+            Some(claim.term),
+            Some(EventReason::Ended(reason)),
+        );
         // The work's thread may notice the soft deadline before the election's task.
         (reason == EndReason::Lapsed).then_some(claim)
     }
@@ -136,9 +141,9 @@ impl SharedState {
         now: Now,
         kind: ElectionEventKind,
         term: Option<Term>,
-        reason: Option<&'static str>,
+        reason: Option<EventReason>,
     ) {
-        view.observations.record_transition(now, kind.word(), term, reason);
+        view.observations.record_transition(now, kind.word(), term, reason.map(EventReason::word));
         view.observations.event_id += 1;
 
         let watchers = self.events.get();

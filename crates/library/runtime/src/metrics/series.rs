@@ -5,17 +5,16 @@ use std::time::Duration;
 
 use prometheus::{Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec};
 use quorate_host::clock;
-use quorate_proto::{EndReason, Now, ResetKind, VoterIndex};
+use quorate_proto::{END_REASONS, EndReason, Now, ResetKind, VoterIndex};
 
 use super::families::Families;
 use super::history::HistorySeries;
 use super::timed_counter::TimestampedCounter;
 use super::work::WorkSeries;
 use crate::{
-    AttemptResult, CandidateInfo, END_REASONS, ElectionHandle, ElectionReason, ElectionView, ForeignKey,
-    InertReason, MetricEvent, MetricsSink, OperationKind, Pause, PublisherErrorKind, PublisherName,
-    VoterChangeStage, VoterErrorKind, VoterStanding, WorkEnd, end_reason_str, reset_kind_str, shared_node,
-    voter_change,
+    AttemptResult, CandidateInfo, ElectionHandle, ElectionReason, ElectionView, ForeignKey, InertReason,
+    MetricEvent, MetricsSink, OperationKind, Pause, PublisherErrorKind, PublisherName, VoterChangeStage,
+    VoterErrorKind, VoterStanding, WorkEnd, end_reason_str, reset_kind_str, shared_node, voter_change,
 };
 
 const RESETS: [ResetKind; 3] = [ResetKind::First, ResetKind::Forgotten, ResetKind::Unreadable];
@@ -93,6 +92,9 @@ impl Series {
 
         gauge(&families.ttl)?.set(info.ttl.as_secs_f64());
         gauge(&families.start)?.set(Duration::from_micros(clock::now().wall_us).as_secs_f64());
+        // Only a lock is held too long, and locks have no such series.
+        let end_reasons: Vec<_> =
+            END_REASONS.iter().copied().filter(|&why| why != EndReason::HeldTooLong).collect();
 
         Ok(Self {
             info: info.clone(),
@@ -114,7 +116,7 @@ impl Series {
             elected: series_by_label(ElectionReason::ALL, |why| {
                 by(&families.transitions, &format!("elected_{}", why.word()))
             })?,
-            ended: series_by_label(&END_REASONS, |why| by(&families.transitions, end_reason_str(why)))?,
+            ended: series_by_label(&end_reasons, |why| by(&families.transitions, end_reason_str(why)))?,
             extended: by(&families.renewals, "extended")?,
             renewal_failed: by(&families.renewals, "failed")?,
             renew_duration: histogram(&families.renew_duration)?,

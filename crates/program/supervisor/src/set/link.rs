@@ -163,8 +163,7 @@ mod end_reason {
     use serde::de::Error;
     use serde::{Deserialize, Deserializer, Serializer};
 
-    use quorate_proto::{EndReason, end_reason_str};
-    use quorate_work_contract::END_REASONS;
+    use quorate_proto::{END_REASONS, EndReason, end_reason_str};
 
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it with a reference")]
     pub(super) fn serialize<S: Serializer>(reason: &EndReason, to: S) -> Result<S::Ok, S::Error> {
@@ -174,7 +173,8 @@ mod end_reason {
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<EndReason, D::Error> {
         let word = String::deserialize(from)?;
         END_REASONS
-            .into_iter()
+            .iter()
+            .copied()
             .find(|reason| end_reason_str(*reason) == word)
             .ok_or_else(|| Error::custom(word))
     }
@@ -184,7 +184,7 @@ mod end_reason {
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
     use super::*;
-    use quorate_work_contract::END_REASONS;
+    use quorate_proto::END_REASONS;
 
     #[tokio::test]
     async fn link_delivers_large_message_then_eof() {
@@ -205,7 +205,7 @@ mod tests {
     #[test]
     fn deadlines_and_end_reasons_survive_serialization() {
         let until = Moment::from_nanos(u64::MAX, 7);
-        for sent in END_REASONS.map(ToChild::Stop).into_iter().chain([ToChild::Lead(3, until)]) {
+        for sent in END_REASONS.iter().copied().map(ToChild::Stop).chain([ToChild::Lead(3, until)]) {
             let received: ToChild = serde_json::from_str(&serde_json::to_string(&sent).unwrap()).unwrap();
             assert_eq!(format!("{received:?}"), format!("{sent:?}"));
         }

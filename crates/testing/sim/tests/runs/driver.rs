@@ -187,7 +187,7 @@ fn quorum_loss_ends_leadership_until_voters_return() {
         let logged = candidate.events_until(ElectionEventKind::Elected).await;
         assert!(logged.last().unwrap().term.unwrap() > term);
         // Its late release is not a handover, and its old ballot is not another leader.
-        assert_eq!(logged.last().unwrap().reason, Some("expired"));
+        assert_eq!(logged.last().unwrap().reason.unwrap().word(), "expired");
         let is_told_of_itself = |events: &ElectionEvent| {
             events.kind == ElectionEventKind::LeaderChanged && events.leader.is_some()
         };

@@ -129,7 +129,7 @@ fn shed_leases_step_down_on_stalled_clock() {
             while event.kind != ElectionEventKind::Lost {
                 event = events.recv().await.unwrap();
             }
-            assert_eq!(event.reason, Some("clock_stood"));
+            assert_eq!(event.reason.unwrap().word(), "clock_stood");
         }
     });
 }

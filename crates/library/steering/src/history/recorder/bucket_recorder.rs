@@ -8,7 +8,7 @@ use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 use quorate_redis::{MAX_NOTES, Note, Scope, Selection};
 use quorate_runtime::{
-    ElectionEvent, ElectionEventKind, Ending, HistoryEntry, RunResult, SteeringHandle, WallTime,
+    ElectionEvent, ElectionEventKind, EventReason, HistoryEntry, RunResult, SteeringHandle, WallTime,
 };
 
 use super::WRITE_DELAY;
@@ -100,8 +100,8 @@ impl BucketRecorder {
         let wall_us = clock::now().wall_us;
         let info = handle.candidate_info();
         let view = handle.view();
-        match (event.kind, event.term) {
-            (ElectionEventKind::Elected, Some(term)) => {
+        match (event.kind, event.term, event.reason) {
+            (ElectionEventKind::Elected, Some(term), _) => {
                 let mut tenure =
                     new_tenure(handle, &info.leading(term), view.term_start_us(term).unwrap_or(wall_us));
                 tenure.revision.clone_from(&info.revision);
@@ -114,14 +114,17 @@ impl BucketRecorder {
                 self.churn_trackers.for_election(&info.election).record_observed(tenure.clone());
                 self.queue(tenure);
             }
-            (ElectionEventKind::Released | ElectionEventKind::Lost, Some(term)) => {
+            (
+                ElectionEventKind::Released | ElectionEventKind::Lost,
+                Some(term),
+                Some(EventReason::Ended(reason)),
+            ) => {
                 let Some(mut led) = self.own_tenures.remove(&(info.election.clone(), term)) else { return };
-                let end =
-                    view.steering.ended_term(term).map(|end| (end.to_us, Some(end.why), end.by, end.run));
+                let end = view.steering.ended_term(term).map(|end| (end.to_us, end.why, end.by, end.run));
                 let (to_us, why, by, run) =
-                    end.unwrap_or((wall_us, event.reason.map(Ending::from_word), None, RunResult::default()));
+                    end.unwrap_or((wall_us, reason.into(), None, RunResult::default()));
                 led.to = Some(WallTime::from_micros(to_us));
-                led.ended = why;
+                led.ended = Some(why);
                 led.by = by;
                 led.exit_code = run.exit_code;
                 led.cut_off = run.cut_off.map(|how| how.word().to_owned());
@@ -129,7 +132,7 @@ impl BucketRecorder {
                 self.churn_trackers.for_election(&info.election).record_observed(led.clone());
                 self.queue(led);
             }
-            (ElectionEventKind::LeaderChanged, _) => {
+            (ElectionEventKind::LeaderChanged, ..) => {
                 if let Some(leader) = &event.leader {
                     self.churn_trackers.on_leader(handle, leader);
                 }

@@ -1,6 +1,6 @@
 //! Tests of the recorder.
 
-use quorate_runtime::{CandidateInfo, DriverHandle, ElectionReason};
+use quorate_runtime::{CandidateInfo, DriverHandle, ElectionReason, Ending};
 
 use super::*;
 

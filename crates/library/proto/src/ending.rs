@@ -1,9 +1,9 @@
 //! Why a leadership ended: each reason with its stored word, its kind and its explanation.
+//!
+//! The table is in this crate because only here can a match on [`EndReason`] be exhaustive. So a new reason does not
+//! compile until it has an ending, whose kind decides whether it counts as churn.
 
-use quorate_proto::{EndReason, end_reason_str};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-use crate::{JobEnd, printable};
+use crate::EndReason;
 
 /// What an [`Ending`] means for the alerts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,12 +34,12 @@ macro_rules! endings {
             /// All endings that this version knows.
             pub const KNOWN: &[Self] = &[$(Self::$name,)*];
 
-            /// The ending that `word` stands for. The word is untrusted, and is made printable.
+            /// The ending that `word` stands for.
             #[must_use]
             pub fn from_word(word: &str) -> Self {
                 match word {
                     $($word => Self::$name,)*
-                    _ => Self::Unknown(printable(word)),
+                    _ => Self::Unknown(word.to_owned()),
                 }
             }
 
@@ -100,43 +100,16 @@ endings! {
         "the leader stopped, because its clocks had stood still, as in a paused virtual machine";
 }
 
-/// The history uses the words of the metrics and the log.
 impl From<EndReason> for Ending {
     fn from(reason: EndReason) -> Self {
-        Self::from_word(end_reason_str(reason))
-    }
-}
-
-impl From<JobEnd> for Ending {
-    fn from(end: JobEnd) -> Self {
-        match end {
-            JobEnd::Completed => Self::Completed,
-            JobEnd::Failed => Self::Failed,
-            JobEnd::Interrupted => Self::Interrupted,
-        }
-    }
-}
-
-impl Serialize for Ending {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.serialize_str(self.word())
-    }
-}
-
-impl<'de> Deserialize<'de> for Ending {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        Ok(Self::from_word(&String::deserialize(from)?))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_end_reason_of_election_is_known_ending() {
-        for reason in crate::END_REASONS {
-            assert!(Ending::KNOWN.contains(&reason.into()), "{reason:?}");
+        match reason {
+            EndReason::Resigned => Self::Resigned,
+            EndReason::Lapsed => Self::Lapsed,
+            EndReason::Lost => Self::Lost,
+            EndReason::ClockDiverged => Self::ClockDiverged,
+            EndReason::ClockStood => Self::ClockStood,
+            // As for a job that `--hold-at-most` stops.
+            EndReason::HeldTooLong => Self::Interrupted,
         }
     }
 }
