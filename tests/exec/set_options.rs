@@ -46,7 +46,7 @@ fn exit_command(fixture: &ExecFixture, name: &str, code: u8) {
 }
 
 fn code(agent: &Agent, path: &str, name: &str) -> u16 {
-    agent.code(&format!("{path}?election={name}"))
+    agent.code(&format!("{path}?election={name}&forMs=0"))
 }
 
 /// The pauses that the log lines with this message name for an election.

@@ -264,7 +264,7 @@ fn one_http_server_serves_all_set_commands() {
     let line = r#"{ echo "$QUORATE_ADDRESS"; cat "$QUORATE_STATUS_FILE"; } > "$1"; exec sleep 60"#;
     let options = ["--status-file", file.to_str().unwrap()];
     let agent = fixture.launch("one", "shard-{0..2}", &options, line).start();
-    let leads = |number: usize| agent.code(&format!("/leaderz?election=shard-{number}")) == 200;
+    let leads = |number: usize| agent.code(&format!("/leaderz?election=shard-{number}&forMs=0")) == 200;
     eventually("it leads all", || (0..3).all(leads));
     assert_eq!(agent.code("/leaderz"), 400);
     for name in ["shard-0", "shard-1", "shard-2"] {

@@ -166,7 +166,7 @@ fn renewal_after_soft_deadline_does_not_restore_leadership() {
         fixture.lease_deadline_when("one", "it is asked to stop", || fixture.read_file("asked") == "asked\n");
     fixture.voters.resume(0..2);
     while agent.term() == Some(term) {
-        let (code, response) = agent.send_request("/leaderz");
+        let (code, response) = agent.send_request("/leaderz?forMs=0");
         let is_same = response.to_lowercase().contains(&format!("quorate-term: {term}\r\n"));
         assert!(code == 503 || !is_same, "leads again under term {term}");
     }

@@ -45,7 +45,7 @@ fn resign(agent: &Agent) {
 }
 
 fn leads_set(agent: &Agent) -> bool {
-    ["shard-0", "shard-1"].iter().all(|name| agent.code(&format!("/leaderz?election={name}")) == 200)
+    ["shard-0", "shard-1"].iter().all(|name| agent.code(&format!("/leaderz?election={name}&forMs=0")) == 200)
 }
 
 fn shows_stuck(agent: &Agent) -> bool {

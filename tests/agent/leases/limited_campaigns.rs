@@ -43,7 +43,7 @@ fn timed_out_campaign_reports_cause_and_never_wins() {
     wait_for_refusal(&b, "locked", r#""identity":"a""#);
     lease.delete();
     eventually("the candidate ends without having led", || {
-        let code = b.agent.code("/leaderz?election=orders");
+        let code = b.agent.code("/leaderz?election=orders&forMs=0");
         assert_ne!(code, 200);
         code == 404
     });

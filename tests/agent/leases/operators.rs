@@ -50,7 +50,7 @@ fn resign_waits_for_drain_and_blocks_next_local_client() {
     next.delete();
     throughout(DRAIN, || assert_eq!(a.waiting(), 1));
     a.agent.resign(&["--election=orders", "--for=0"]);
-    eventually("--for 0 lets the client lead", || a.agent.code("/leaderz?election=orders") == 200);
+    eventually("--for 0 lets the client lead", || a.agent.code("/leaderz?election=orders&forMs=0") == 200);
 }
 
 #[test]

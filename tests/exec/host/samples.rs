@@ -163,11 +163,14 @@ fn all_host_commands_in_manual_succeed() {
                 stdout_of(machine.shell(line).envs(variables.clone()));
             }
             if line == MAINTENANCE {
-                assert!(!responds_200(9798, "/leaderz"), "the line for maintenance has left a leader");
+                assert!(
+                    !responds_200(9798, "/leaderz?forMs=0"),
+                    "the line for maintenance has left a leader"
+                );
             }
         }
         assert!(commands.concat().iter().any(|line| line == MAINTENANCE));
-        eventually("a leader after the maintenance", || responds_200(9798, "/leaderz"));
+        eventually("a leader after the maintenance", || responds_200(9798, "/leaderz?forMs=0"));
 
         for service in services {
             service.stop();

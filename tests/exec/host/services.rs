@@ -96,7 +96,9 @@ fn resign_lists_remaining_leaders_and_resign_all_drains_host() {
         let all = [&orders, &moved, &mail, &billing, &shards];
         eventually("all lead", || all.into_iter().all(leads));
         eventually("both shards", || {
-            shards.code("/leaderz?election=shard-0") + shards.code("/leaderz?election=shard-1") == 400
+            shards.code("/leaderz?election=shard-0&forMs=0")
+                + shards.code("/leaderz?election=shard-1&forMs=0")
+                == 400
         });
         let standby = service("mail", &voters, &[]).start();
 

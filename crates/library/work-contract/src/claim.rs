@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use quorate_proto::{EndReason, Moment, Term};
+use quorate_proto::{Moment, Term};
 
 /// How long before its end a leadership is given up. Both margins are configured, and measured by this host's
 /// clocks.
