@@ -3,15 +3,12 @@
 //! Kubernetes deletes the old standbys at once, and keeps the old leader until a new pod leads. A revision
 //! that is proven already, as after a quick rollback, would ask for no trial, and the rollout would never
 //! end. No pod is told which revision is wanted. But a standby that is not deleted while another revision is
-//! Ready must be of the wanted one, unless it has seen Kubernetes delete pods in favour of that revision: a
-//! rollout to `readiness: candidate` keeps old standbys until further new pods are Ready.
+//! Ready must be of the wanted one.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_proto::Moment;
 
-use crate::notes::digest::Digest;
 use crate::revision::MAX_TRIALS;
 
 /// The time that the kubelet's probe and the controllers need until an old pod is told to stop.
@@ -21,29 +18,6 @@ const DELETION_MARGIN: Duration = Duration::from_secs(30);
 /// passes once until the revision is proven, and once more until the pod counts as available.
 pub(super) fn deletion_time(min_ready: Duration) -> Duration {
     min_ready.saturating_mul(2).saturating_add(DELETION_MARGIN)
-}
-
-/// Finds the revisions that are replacing the pods which were there before them.
-#[derive(Debug, Default)]
-pub(super) struct Newcomers {
-    /// For each revision, how many pods of other revisions there were when it came. That is 0 if it came
-    /// before this process. `None` before the first step.
-    earlier_pods: Option<BTreeMap<Digest, usize>>,
-}
-
-impl Newcomers {
-    /// Returns the revisions since whose arrival the other pods have become fewer. `pods` has the revision of
-    /// each pod but this one.
-    pub(super) fn step(&mut self, pods: &[Digest]) -> Vec<Digest> {
-        let rivals = |revision| pods.iter().filter(|&&other| other != revision).count();
-        let at_arrival = |revision| match &self.earlier_pods {
-            Some(known) => known.get(&revision).copied().unwrap_or_else(|| rivals(revision)),
-            None => 0,
-        };
-        let earlier_pods = pods.iter().map(|&revision| (revision, at_arrival(revision))).collect();
-        let earlier_pods = self.earlier_pods.insert(earlier_pods).iter();
-        earlier_pods.filter(|&(&revision, &count)| rivals(revision) < count).map(|(&one, _)| one).collect()
-    }
 }
 
 /// Detects a stalled rollout, in which a proven standby waits for an old leader that Kubernetes keeps.

@@ -1,8 +1,6 @@
 //! How other candidates are related to this one: by workload and revision, and whether they are known to
 //! work.
 
-use std::collections::BTreeMap;
-
 use quorate_runtime::{CandidateInfo, Leader};
 
 use super::Revision;
@@ -79,15 +77,6 @@ impl PodOwner {
         let pods =
             others.iter().filter_map(|one| self.revision_of(one)).filter(|one| one.id() != self.revision);
         (self.keeps_old_leader() && note.id() != self.revision && pods.count() == 1).then_some(note)
-    }
-
-    /// The revision of each other pod of this workload. A killed container's status may outlast its restart,
-    /// so pods are told apart by name.
-    pub(super) fn other_pods(&self, me: &CandidateStatus, others: &[&CandidateStatus]) -> Vec<Digest> {
-        let others = others.iter().filter(|one| one.identity != me.identity);
-        let pods: BTreeMap<_, _> =
-            others.filter_map(|one| Some((&one.identity, self.revision_of(one)?.id()))).collect();
-        pods.into_values().collect()
     }
 }
 

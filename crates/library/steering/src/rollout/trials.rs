@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate_proto::{Moment, Term};
 use quorate_runtime::{CandidateInfo, FailureCause, WorkState};
 
-use super::last_pod::{Newcomers, StallDetector, deletion_time};
+use super::last_pod::{StallDetector, deletion_time};
 use super::own_trial::OwnTrial;
 use super::peers::{Peers, PodOwner, Relation};
 use super::timeouts::Timeouts;
@@ -86,7 +86,6 @@ pub(super) struct Trials {
     wants_trial_since: Option<Moment>,
     /// The `min_ready` of the only remaining pod of an old revision, while there is one.
     last_old_pod: Option<Duration>,
-    newcomers: Newcomers,
     stall: StallDetector,
     no_trial_reason: Option<&'static str>,
 }
@@ -122,7 +121,6 @@ impl Trials {
             last_unproven: now,
             wants_trial_since: None,
             last_old_pod: None,
-            newcomers: Newcomers::default(),
             stall: StallDetector::default(),
             no_trial_reason: None,
         })
@@ -377,14 +375,9 @@ impl Trials {
     /// Resets this proven revision to unproven if the rollout has stalled, so that a new trial takes the work
     /// from the last old pod.
     fn reset_if_stalled(&mut self, facts: &RolloutInputs<'_>, eligibilities: &[TrialEligibility]) {
-        if !self.pod_owner.keeps_old_leader() {
-            return;
-        }
-        let replacing = self.newcomers.step(&self.pod_owner.other_pods(facts.me, facts.others));
-        let last_pod = facts.others.iter().find_map(|one| self.pod_owner.last_old_pod(one, facts.others));
-        self.last_old_pod = last_pod.map(|note| Duration::from_secs(note.min_ready_s));
+        let last_pods = facts.others.iter().filter_map(|one| self.pod_owner.last_old_pod(one, facts.others));
+        self.last_old_pod = last_pods.map(|note| Duration::from_secs(note.min_ready_s)).max();
         let is_waiting = self.record().is_proven()
-            && last_pod.is_some_and(|note| !replacing.contains(&note.id()))
             && facts.own_work.is_empty()
             && facts.me.unable.is_none()
             && !eligibilities.is_empty()

@@ -62,20 +62,6 @@ fn two_old_revisions_leave_work_with_new_revision() {
     });
 }
 
-/// A single new pod next to old standbys looks like the last old pod after a rollback.
-#[test]
-fn old_standbys_leave_work_with_first_new_pod_while_second_is_slow_to_start() {
-    assert_led_by(&[0, 1], async |world| {
-        let mut deployment = install_deployment(world, 2, Strategy::LeaderOnly).await;
-        deployment.set_strategy(Strategy::Default);
-        deployment.roll_out(GOOD);
-        deployment.run(2 * SECOND).await;
-        deployment.pull_image(7 * TTL);
-        deployment.run(8 * TTL).await;
-        assert!(deployment.is_rolled_out());
-    });
-}
-
 /// Kubernetes has deleted no old pod yet, so it starts none for the rollback.
 #[test]
 fn rollback_to_leader_readiness_during_trial_completes() {
