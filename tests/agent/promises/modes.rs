@@ -1,5 +1,6 @@
 //! Under `exec` and `agent`, `/leaderz` promises as under `run`, and the other routes only with `forMs`.
 
+use std::io::{BufRead, BufReader};
 use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, boot_time, count, eventually, send, since};
@@ -36,4 +37,20 @@ fn readiness_root_and_watch_of_exec_delay_no_handover() {
     }
     let (_, log) = agent.terminate();
     assert_eq!((count(&log, KEEPING), count(&log, "released")), (0, 1), "{log}");
+}
+
+#[test]
+fn watch_with_time_shows_the_holder_of_each_slot_as_elected() {
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let holders = ["one", "two"].map(|identity| {
+        let agent =
+            Launch::exec(identity, voters.urls(), LONG_TTL, &["--limit=2"], &["sleep", "600"]).start();
+        eventually("it holds a slot", || agent.code("/readyz?role=leader") == 200);
+        agent
+    });
+    for holder in &holders {
+        let stream = BufReader::new(send(holder.address, "/watch?forMs=100").unwrap());
+        let mut events = stream.lines().map(Result::unwrap).filter(|line| line.starts_with("event: "));
+        assert_eq!(events.find(|event| event != "event: leader-changed").unwrap(), "event: elected");
+    }
 }

@@ -298,7 +298,7 @@ impl Directory {
     pub fn follow<T, F>(&self, make_stream: F) -> impl Stream<Item = T> + Send + use<T, F>
     where
         T: Send + 'static,
-        F: Fn(&ElectionEntry) -> BoxStream<'static, T> + Send + 'static,
+        F: Fn(&Arc<ElectionEntry>) -> BoxStream<'static, T> + Send + 'static,
     {
         let mut entries = self.shared.entries.subscribe();
         entries.mark_changed();
@@ -375,7 +375,7 @@ struct MergedStreams<T, F> {
     streams: SelectAll<BoxStream<'static, T>>,
 }
 
-impl<T, F: Fn(&ElectionEntry) -> BoxStream<'static, T>> MergedStreams<T, F> {
+impl<T, F: Fn(&Arc<ElectionEntry>) -> BoxStream<'static, T>> MergedStreams<T, F> {
     /// `None` once the directory is dropped and the streams of its elections have ended.
     async fn next(&mut self) -> Option<T> {
         loop {
