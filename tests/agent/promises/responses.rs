@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::net::TcpStream;
 
-use quorate_testkit::candidate::{Launch, Voters, eventually, response};
+use quorate_testkit::candidate::{Launch, Voters, count, eventually, response};
 
 use super::limits::{LONG_TTL, leader};
 
@@ -48,6 +48,8 @@ fn time_that_cannot_be_promised_in_full_is_refused() {
         let (code, response) = agent.send_request(&format!("/readyz?role={role}&forMs=1"));
         assert!(code == 400 && response.contains("ask for role=leader"), "{response}");
     }
+    // A promise of that time would outlast the test's patience.
+    assert_eq!(count(&agent.terminate().1, "released"), 1);
 }
 
 #[test]

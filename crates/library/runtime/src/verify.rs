@@ -17,6 +17,8 @@ pub enum Verification {
     /// A quorum confirmed the term after the call. No other candidate leads for the given time, counted from
     /// the call.
     Promised(Duration),
+    /// A quorum confirmed the term, but only the given time is left. Nothing is promised.
+    TooLong(Duration),
     /// A quorum confirmed the term, but the leadership is being given up.
     Stopping,
     /// A quorum confirmed the given term, which differs from the requested term.
@@ -43,11 +45,11 @@ impl Verifier {
         matches!(self.verify(term, Duration::ZERO).await, Verification::Promised(_))
     }
 
-    /// Verifies `term` with a quorum, and promises not to release the lease for `at_most`, capped at the
-    /// remaining validity.
-    pub async fn verify(&self, term: Term, at_most: Duration) -> Verification {
+    /// Verifies `term` with a quorum, and promises not to release the lease for `time`. `Duration::MAX` asks for
+    /// all the time until the hard deadline.
+    pub async fn verify(&self, term: Term, time: Duration) -> Verification {
         let (reply_to, response) = oneshot::channel();
-        self.inbox.add_verify_request(VerifyRequest { term, at_most, reply_to });
+        self.inbox.add_verify_request(VerifyRequest { term, at_most: time, reply_to });
         let response = tokio::time::timeout(self.timeout, response).await;
         response.ok().and_then(Result::ok).unwrap_or(Verification::Unknown)
     }
@@ -108,7 +110,7 @@ impl VerifyRounds {
         &mut self,
         request: u64,
         confirmed: Option<Term>,
-        mut promise: impl FnMut(Term, Duration) -> Option<Duration>,
+        mut promise: impl FnMut(Term, Duration) -> Verification,
     ) {
         let ended = self.in_flight.take_if(|round| round.request == request);
         let callers = ended.into_iter().flat_map(|round| round.callers);
@@ -118,7 +120,7 @@ impl VerifyRounds {
                 None => Verification::Unknown,
                 Some(other) if other != term => Verification::OtherTerm(other),
                 Some(_) if at_most.is_zero() => Verification::Promised(Duration::ZERO),
-                Some(_) => promise(term, at_most).map_or(Verification::Stopping, Verification::Promised),
+                Some(_) => promise(term, at_most),
             };
             // An error means that the caller gave up waiting just now.
             let _ = reply_to.send(verification);
@@ -146,8 +148,8 @@ mod tests {
         call_for(verify_rounds, 7, MAX_DURATION)
     }
 
-    fn promise_all(_: Term, at_most: Duration) -> Option<Duration> {
-        Some(at_most).filter(|at_most| !at_most.is_zero())
+    fn promise_all(_: Term, at_most: Duration) -> Verification {
+        Verification::Promised(at_most)
     }
 
     #[test]
@@ -162,7 +164,7 @@ mod tests {
         let mut promised = Vec::new();
         verify_rounds.on_response(1, Some(7), |_, at_most| {
             promised.push(at_most);
-            Some(at_most)
+            Verification::Promised(at_most)
         });
         assert_eq!(promised, [MAX_DURATION]);
         let expected = [

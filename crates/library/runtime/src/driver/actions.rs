@@ -1,5 +1,7 @@
 //! Dispatches each action of the protocol core to the part of the driver that executes it.
 
+use std::time::Duration;
+
 use quorate_proto::{
     Action, EndReason, Moment, Now, Operation, RecordVersion, RequestId, Term, VoterIndex, VoterRequest,
     VoterSet,
@@ -14,6 +16,7 @@ use crate::interfaces::Work;
 use crate::metrics_sink::{AttemptResult, MetricEvent, OperationKind};
 use crate::observed::CandidateActivity;
 use crate::pauses::PauseCopyPlan;
+use crate::verify::Verification;
 
 impl<W: Work> Driver<W> {
     /// Executes an action of the core. If a confirm request is sent, adds the voter to `confirms_sent_to`.
@@ -193,10 +196,18 @@ impl<W: Work> Driver<W> {
     fn on_verified(&mut self, now: Moment, request: u64, term: Option<Term>) {
         let margin = self.reporter.handle.candidate_info().margins.fence_margin;
         self.verify_rounds.on_response(request, term, |term, at_most| {
-            let note = self.reporter.handle.ballot_note();
-            note.close(self.reporter.election(), "a client may rely on time that /verify has promised")
-                .ok()?;
-            self.core.promise(now, term, at_most, margin)
+            let handle = &self.reporter.handle;
+            let left = handle.claim().map_or(Duration::ZERO, |claim| claim.hard.observer_elapsed(now));
+            if at_most != Duration::MAX && left < at_most {
+                return Verification::TooLong(left);
+            }
+            let cause = "a client may rely on time that /verify has promised";
+            if handle.ballot_note().close(self.reporter.election(), cause).is_err() {
+                return Verification::Stopping;
+            }
+            self.core
+                .promise(now, term, at_most, margin)
+                .map_or(Verification::Stopping, Verification::Promised)
         });
         if let Some(request) = self.verify_rounds.begin(now, self.timing().voter_timeout * 2) {
             self.follow_ups.push(FollowUp::Verify { request });

@@ -29,7 +29,7 @@ pub(super) async fn verify(
     let requested = requested_time(query.as_deref(), max, "until the hard deadline")?;
 
     Ok(match entry.verifier.verify(term, requested.unwrap_or(Duration::MAX)).await {
-        Verification::Promised(time) if Some(time) < requested => text_response(
+        Verification::TooLong(time) => text_response(
             StatusCode::SERVICE_UNAVAILABLE,
             format!("only {} ms are left of the lease; ask for less, and {USE_EXEC}", time.as_millis()),
         ),
