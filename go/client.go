@@ -25,7 +25,7 @@ const (
 	maxIdleConnections = 64
 	// The largest response, an error that lists 64 holders, is about 50 KiB.
 	maxResponseBytes = 1 << 20
-	// The agent responds to DELETE within a few voter timeouts, unless it must wait out validity that /verify promised.
+	// The agent responds to DELETE within a few voter timeouts, unless it must wait out time that it has promised.
 	releaseTimeout = 5 * time.Second
 	// How often a DELETE is sent if its connection breaks. Only the first attempt can get a stale idle connection.
 	maxReleaseAttempts = 3

@@ -122,8 +122,7 @@ fn start_proxy(pair: &Pair, ports: [u16; 2], closed: &TcpSocket, socket: &Path) 
         recipe = recipe.replace(documented, &local);
     }
     let file = socket.with_extension("cfg");
-    let defaults = "defaults\n timeout connect 5s\n timeout client 50s\n timeout server 50s";
-    std::fs::write(&file, format!("global\n maxconn 100\n{defaults}\n{recipe}")).unwrap();
+    std::fs::write(&file, format!("global\n maxconn 100\n{recipe}")).unwrap();
 
     let path = format!("{}:/usr/sbin", std::env::var("PATH").unwrap());
     let child = Command::new("haproxy")
