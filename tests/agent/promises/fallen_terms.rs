@@ -3,22 +3,12 @@
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, is_held};
+use quorate_testkit::candidate::{Launch, Voters, eventually, is_held};
 use quorate_testkit::process::{quorate, stdout_of};
 
 const TTL: Duration = Duration::from_secs(20);
 /// The first millisecond of the year 2100.
 const FAR_FUTURE_TERM: u64 = 4_102_444_800_000;
-
-/// Waits for a term that was not drawn from the far future.
-fn await_fallen_term(agent: &Agent) -> u64 {
-    let mut term = None;
-    eventually("a smaller term", || {
-        term = agent.term().filter(|&term| term < FAR_FUTURE_TERM);
-        term.is_some()
-    });
-    term.unwrap()
-}
 
 #[test]
 #[ignore = "tier 2"]
@@ -44,9 +34,14 @@ fn leader_with_smaller_term_promises_and_hands_over() {
     }
     voters.warm_up(TTL);
     agent.signal(Signal::SIGCONT);
-    operate(&["resume"]);
 
-    let term = await_fallen_term(&agent);
+    // The candidate copies the pause back to the empty voters, maybe only after the first `resume`.
+    eventually("it leads again", || {
+        operate(&["resume"]);
+        agent.term().is_some()
+    });
+    let term = agent.term().unwrap();
+    assert!(term < FAR_FUTURE_TERM);
     eventually("a yes", || agent.code("/leaderz?forMs=1000") == 200);
     // Each verification makes the election's task look at the terms that are to end.
     eventually("a verification", || agent.code(&format!("/verify?term={term}&forMs=0")) == 200);
