@@ -1,6 +1,6 @@
 # The image: one static binary, the public certificate authorities and their licences. Build it from the top folder:
 #   docker build --file deploy/Dockerfile --tag quorate:0.9.0 .
-FROM docker.io/library/rust:1.95.0-bookworm AS build
+FROM docker.io/library/rust:1.100.1-bookworm AS build
 WORKDIR /build
 COPY . .
 # Cargo runs one compiler per core by default. Fewer need less memory.
