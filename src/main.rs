@@ -7,6 +7,6 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     // rustls panics at the first TLS connection without a provider. Installing fails only if a provider is
     // already installed.
-    let _already_installed = rustls::crypto::ring::default_provider().install_default();
+    let _already_installed = quorate_host::crypto::provider().install_default();
     cli::main().into()
 }

@@ -54,7 +54,7 @@ fn respond(mut stream: impl Read + Write, requests: &Sender<String>) {
 pub fn self_signed() -> ServerConfig {
     let made = rcgen::generate_simple_self_signed(["shop.test".to_owned()]).unwrap();
     let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
-    ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    ServerConfig::builder_with_provider(Arc::new(quorate_host::crypto::provider()))
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()

@@ -78,16 +78,16 @@ impl<'a> Document<'a> {
             let (event, span) = self.next()?;
             let origin = self.origin(&span);
             match event {
-                Event::StreamEnd => {
+                Event::StreamEnd { .. } => {
                     let start = Origin::File { path: self.path.to_path_buf(), line: 1, column: 1 };
                     return Ok(root.unwrap_or((Node::Null, start)));
                 }
-                Event::DocumentStart(..) if root.is_some() => {
+                Event::DocumentStart { .. } if root.is_some() => {
                     let problem =
                         Problem::new("the file", "must hold one document", "remove the second `---`");
                     return Err(problem.at(&origin));
                 }
-                Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd => {}
+                Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. } => {}
                 event => root = Some((self.node(event, &origin, 0)?, origin)),
             }
         }
@@ -97,10 +97,10 @@ impl<'a> Document<'a> {
     fn next(&mut self) -> Result<(Event<'a>, Span), Problem> {
         loop {
             match self.events.next_event() {
-                Some(Ok((Event::Comment(..), _))) => {}
+                Some(Ok((Event::Comment { .. }, _))) => {}
                 Some(Ok(found)) => return Ok(found),
                 Some(Err(error)) => return Err(self.syntax_problem(&error)),
-                None => return Ok((Event::StreamEnd, Span::default())),
+                None => return Err(Problem::new("the file", "is not YAML", "it ends within a value")),
             }
         }
     }
@@ -138,12 +138,14 @@ impl<'a> Document<'a> {
             .at(origin));
         }
         match event {
-            Event::Scalar(text, style, 0, None) => Ok(match (style, text.as_ref()) {
-                (ScalarStyle::Plain, "" | "~" | "null") => Node::Null,
-                _ => Node::Scalar(text.into_owned()),
-            }),
-            Event::SequenceStart(_, 0, None) => self.list(depth),
-            Event::MappingStart(_, 0, None) => self.mapping(depth),
+            Event::Scalar { value: text, style, anchor_id: 0, tag: None, .. } => {
+                Ok(match (style, text.as_ref()) {
+                    (ScalarStyle::Plain { .. }, "" | "~" | "null") => Node::Null,
+                    _ => Node::Scalar(text.into_owned()),
+                })
+            }
+            Event::SequenceStart { anchor_id: 0, tag: None, .. } => self.list(depth),
+            Event::MappingStart { anchor_id: 0, tag: None, .. } => self.mapping(depth),
             _ => {
                 let rule = "must not use anchors, aliases or tags";
                 Err(Problem::new("the file", rule, "write the value out").at(origin))
@@ -156,7 +158,7 @@ impl<'a> Document<'a> {
         loop {
             let (event, span) = self.next()?;
             let origin = self.origin(&span);
-            if event == Event::SequenceEnd {
+            if matches!(event, Event::SequenceEnd { .. }) {
                 return Ok(Node::List(items));
             }
             check_entry_count(items.len(), MAX_LIST_ITEMS, &origin)?;
@@ -169,7 +171,7 @@ impl<'a> Document<'a> {
         loop {
             let (event, span) = self.next()?;
             let name_origin = self.origin(&span);
-            if event == Event::MappingEnd {
+            if matches!(event, Event::MappingEnd { .. }) {
                 return Ok(Node::Mapping(fields));
             }
 

@@ -14,6 +14,7 @@ compile_error!(
 
 pub mod clock;
 pub mod cpu;
+pub mod crypto;
 pub mod deadline_timer;
 pub mod files;
 pub mod memory;

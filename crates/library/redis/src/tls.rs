@@ -45,7 +45,7 @@ pub(super) async fn client_config(settings: &TlsSettings) -> Result<Arc<ClientCo
         Some(file) => roots_of(file).await?,
         None => (system_roots().await?, Vec::new()),
     };
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(quorate_host::crypto::provider());
     let webpki = WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider)).build();
     let webpki = webpki.map_err(|error| tls_error(error.to_string()))?;
     let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))

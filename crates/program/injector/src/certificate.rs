@@ -86,7 +86,7 @@ impl CertificateManager {
     }
 
     pub(crate) fn server_config(&self) -> Result<ServerConfig, rustls::Error> {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(quorate_host::crypto::provider());
         let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
         Ok(builder.with_no_client_auth().with_cert_resolver(self.served_certificate.clone()))
     }
@@ -193,7 +193,7 @@ impl CertificateManager {
             return Ok(());
         }
         let key = PrivateKeyDer::from_pem_slice(key).ok().with_context(unreadable)?;
-        let provider = rustls::crypto::ring::default_provider();
+        let provider = quorate_host::crypto::provider();
         let certified = CertifiedKey::from_der(chain, key, &provider).with_context(unreadable)?;
         self.served_certificate.0.store(Some(Arc::new(certified)));
         tracing::info!(secret = self.settings.secret, "serving a new certificate");

@@ -82,7 +82,7 @@ async fn first_bytes(mut socket: TcpStream, request: &[u8]) -> Vec<u8> {
 /// Whether the peer speaks TLS. The probe trusts no authority, so the handshake ends at the server's
 /// certificate at the latest.
 async fn speaks_tls(socket: TcpStream, host: &str) -> Option<bool> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(quorate_host::crypto::provider());
     let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().ok()?;
     let config = config.with_root_certificates(RootCertStore::empty()).with_no_client_auth();
     let name = ServerName::try_from(host.to_owned()).ok()?;

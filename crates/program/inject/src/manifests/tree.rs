@@ -58,8 +58,8 @@ pub(super) fn read(text: &str, first_line: usize) -> Result<Option<(Node, Value)
     let mut root = None;
     loop {
         match reader.next()? {
-            (Event::StreamEnd, _) => return Ok(root),
-            (Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd, _) => {}
+            (Event::StreamEnd { .. }, _) => return Ok(root),
+            (Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. }, _) => {}
             (_, span) if root.is_some() => return Err(reader.error(&span, "a second document needs `---`")),
             (event, span) => root = Some(reader.read_node(event, &span, 0)?),
         }
@@ -88,7 +88,7 @@ fn without_lone_dashes(text: &str) -> Cow<'_, str> {
     let mut lone = Vec::new();
     for event in Parser::new_from_str(&trial) {
         match event {
-            Ok((Event::Scalar(scalar, ScalarStyle::Plain, ..), span)) if scalar == "x" => {
+            Ok((Event::Scalar { value, style: ScalarStyle::Plain { .. }, .. }, span)) if value == "x" => {
                 lone.extend(span.start.byte_offset().filter(|at| suspects.binary_search(at).is_ok()));
             }
             Ok(_) => {}
@@ -118,10 +118,10 @@ impl<'a> Reader<'a> {
     fn next(&mut self) -> Result<(Event<'a>, Span), Error> {
         loop {
             match self.events.next_event() {
-                Some(Ok((Event::Comment(..) | Event::Anchor(..), _))) => {}
+                Some(Ok((Event::Comment { .. } | Event::Anchor { .. }, _))) => {}
                 Some(Ok(found)) => return Ok(found),
                 Some(Err(error)) => return Err(self.error(&Span::empty(*error.marker()), &error.info())),
-                None => return Ok((Event::StreamEnd, Span::default())),
+                None => return Err(self.error(&Span::default(), "a value is missing")),
             }
         }
     }
@@ -136,34 +136,33 @@ impl<'a> Reader<'a> {
         let mut node =
             Node { range: range.start..range.start + length, is_flow: false, children: Children::None };
 
-        let (anchor, value) = match event {
-            Event::Scalar(text, ScalarStyle::Plain, anchor, _)
-                if text == "x" && self.text.get(node.range.clone()) == Some("-") =>
-            {
-                (anchor, "-".into())
-            }
-            Event::Scalar(text, style, anchor, tag) => {
-                let is_text = tag.is_some_and(|tag| tag.core_suffix() == Some("str"));
-                let is_plain = style == ScalarStyle::Plain && !is_text;
-                (anchor, if is_plain { scalar::read(&text) } else { text.into() })
-            }
-            Event::Alias(anchor) => {
-                let value = self.anchors.get(&anchor).cloned();
-                let value = value
-                    .ok_or_else(|| self.error(span, "an alias refers to the anchor that contains it"))?;
-                self.count_alias_expansion(&value, span, depth)?;
-                (0, value)
-            }
-            Event::SequenceStart(style, anchor, _) => {
-                node.is_flow = style == StructureStyle::Flow;
-                (anchor, self.items(&mut node, depth)?)
-            }
-            Event::MappingStart(style, anchor, _) => {
-                node.is_flow = style == StructureStyle::Flow;
-                (anchor, self.entries(&mut node, depth)?)
-            }
-            _ => return Err(self.error(span, "a value is missing")),
-        };
+        let (anchor, value) =
+            match event {
+                Event::Scalar {
+                    value: text, style: ScalarStyle::Plain { .. }, anchor_id: anchor, ..
+                } if text == "x" && self.text.get(node.range.clone()) == Some("-") => (anchor, "-".into()),
+                Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
+                    let is_text = tag.is_some_and(|tag| tag.core_suffix() == Some("str"));
+                    let is_plain = matches!(style, ScalarStyle::Plain { .. }) && !is_text;
+                    (anchor, if is_plain { scalar::read(&text) } else { text.into() })
+                }
+                Event::Alias { anchor_id: anchor, .. } => {
+                    let value = self.anchors.get(&anchor).cloned();
+                    let value = value
+                        .ok_or_else(|| self.error(span, "an alias refers to the anchor that contains it"))?;
+                    self.count_alias_expansion(&value, span, depth)?;
+                    (0, value)
+                }
+                Event::SequenceStart { style, anchor_id: anchor, .. } => {
+                    node.is_flow = style == StructureStyle::Flow;
+                    (anchor, self.items(&mut node, depth)?)
+                }
+                Event::MappingStart { style, anchor_id: anchor, .. } => {
+                    node.is_flow = style == StructureStyle::Flow;
+                    (anchor, self.entries(&mut node, depth)?)
+                }
+                _ => return Err(self.error(span, "a value is missing")),
+            };
 
         if anchor != 0 {
             self.count_alias_expansion(&value, span, depth)?;
@@ -191,7 +190,7 @@ impl<'a> Reader<'a> {
     /// The next event within a collection; `None` at its end.
     fn next_event_in(&mut self, collection: &mut Node) -> Result<Option<(Event<'a>, Span)>, Error> {
         let (event, span) = self.next()?;
-        if !matches!(event, Event::SequenceEnd | Event::MappingEnd) {
+        if !matches!(event, Event::SequenceEnd { .. } | Event::MappingEnd { .. }) {
             return Ok(Some((event, span)));
         }
         if collection.is_flow {
@@ -221,7 +220,8 @@ impl<'a> Reader<'a> {
             let (key_node, key) = self.read_node(event, &span, depth + 1)?;
             let key = key.as_str().map_or_else(|| key.to_string(), str::to_owned);
             let (event, span) = self.next()?;
-            let is_left_out = matches!(&event, Event::Scalar(_, ScalarStyle::Plain, ..) if span.is_empty());
+            let is_left_out =
+                matches!(&event, Event::Scalar { style: ScalarStyle::Plain { .. }, .. } if span.is_empty());
             let (node, value) = self.read_node(event, &span, depth + 1)?;
             mapping.range.end = if is_left_out { key_node.range.end + 1 } else { node.range.end };
             match value {
