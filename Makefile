@@ -380,7 +380,7 @@ static: ## a binary that needs no C library, for any image: target/static/quorat
 wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: target/wheels
 	@scripts/tools.sh rust maturin
 	@# The test that installs a repository builds there, too, and cargo would take that library for this one.
-	rm -f $(WHEELS)/quorate-*.whl target/*/deps/lib_native.so
+	rm -f $(WHEELS)/quorate-*.whl target/*/build/quorate-python/*/out/lib_native.so
 	trap 'rm -f python/LICENSE-THIRD-PARTY' EXIT; scripts/notices.py quorate-python >python/LICENSE-THIRD-PARTY; \
 	    .tools/maturin/bin/maturin build --locked --profile '$(PROFILE)' --manifest-path python/Cargo.toml --out $(WHEELS)
 

@@ -14,11 +14,10 @@ key=$(sed -n '/^\[profile.dev\]/,/^$/p' Cargo.toml | cat - rust-toolchain.toml .
 built=${2:-target/debug}
 # The key, and how many packages the entry has: it grows with each kind of build, of which `make lint` is another than `make test`.
 mark=$built/cached
+OURS='build/*quorate*'
 
-# A package has a folder for each way in which it was compiled, and the hash at its end is in the names of all that came of it.
-packages() { find "$built/.fingerprint" -mindepth 1 -maxdepth 1 "$@" -regex '.*/\(bench-\)?quorate-.*'; }
-
-state() { printf '%s %s\n' "$key" "$(packages -not | wc -l)"; }
+# Prints the key and the size of what is compiled. A package has a folder, with one inside for each way in which it was compiled.
+state() { printf '%s %s\n' "$key" "$(find "$built/build" -mindepth 2 -maxdepth 2 -not -path "$built/$OURS/*" | wc -l)"; }
 
 get() {
     [ ! -d "$built" ] || return 0
@@ -27,13 +26,11 @@ get() {
 }
 
 put() {
-    local ours
     [ ! -e "$mark" ] || [ "$(state)" != "$(cat "$mark")" ] || return 0
     # cargo's own lock: another build in this checkout must not write while the files are read.
-    exec 8>>"$built/.cargo-lock"
+    exec 8>>"$built/.cargo-build-lock"
     flock 8
-    mapfile -t ours < <(packages | sed 's/.*-/--exclude=*-/; s/$/*/')
-    if scripts/cache.sh put dependencies "$key" "$built" "${ours[@]}" .fingerprint build deps; then
+    if scripts/cache.sh put dependencies "$key" "$built" --anchored --no-wildcards-match-slash --exclude="$OURS" build; then
         state >"$mark"
     else
         printf 'the compiled dependencies are not kept for the next time\n' >&2
