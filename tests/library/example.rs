@@ -16,8 +16,7 @@ use crate::{TTL, WAIT_TIMEOUT};
 
 /// Built with the tests by `cargo test`; a test that is run alone does not build it.
 pub fn program(name: &str) -> PathBuf {
-    let here = std::env::current_exe().unwrap();
-    let program = here.parent().and_then(|deps| deps.parent()).unwrap().join("examples").join(name);
+    let program = quorate_testkit::program().with_file_name("examples").join(name);
     assert!(program.exists(), "build {} with `cargo test --no-run`", program.display());
     program
 }

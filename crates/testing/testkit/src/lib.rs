@@ -66,7 +66,8 @@ const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../..");
 
 /// Where cargo has built this test program's profile, such as `target/debug`.
 fn build_directory() -> PathBuf {
-    std::env::current_exe().unwrap().ancestors().nth(2).unwrap().to_owned()
+    // The program is in `build/PACKAGE/HASH/out` there.
+    std::env::current_exe().unwrap().ancestors().nth(5).unwrap().to_owned()
 }
 
 /// The `quorate` that cargo has built with this test program.
