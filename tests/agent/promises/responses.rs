@@ -41,7 +41,7 @@ fn time_that_cannot_be_promised_in_full_is_refused() {
     for (path, time, expected) in [("/leaderz?", 18_001, 400), (&verify, 56_401, 400), (&verify, 56_398, 503)]
     {
         let (code, response) = agent.send_request(&format!("{path}forMs={time}"));
-        assert!(code == expected && response.contains("under `quorate exec`"), "{response}");
+        assert!(code == expected && response.contains("command of `quorate exec`"), "{response}");
         assert_eq!(header(&response, "quorate-promise-ms"), None);
     }
     for role in ["any", "standby"] {
@@ -58,7 +58,19 @@ fn misspelt_for_ms_is_refused_and_other_parameters_are_ignored() {
     let agent = leader(&voters, |launch| launch);
     let verify = format!("/verify?term={}&", agent.term().unwrap());
     for path in ["/leaderz?", "/readyz?", "/watch?", "/?", &verify] {
-        for name in ["for_ms", "forms", "ForMs", "for-ms", "for", "forMillis", "forSeconds", "forMs%20"] {
+        for name in [
+            "for_ms",
+            "forms",
+            "ForMs",
+            "for-ms",
+            "for",
+            "forMillis",
+            "forSeconds",
+            "forMs%20",
+            "froMs",
+            "formMs",
+            "amp;forMs",
+        ] {
             let (code, response) = agent.send_request(&format!("{path}{name}=5000"));
             assert!(code == 400 && response.contains("write forMs="), "{path}{name}: {response}");
         }

@@ -20,7 +20,7 @@ const DEFAULT_PROMISE: Duration = Duration::from_secs(3);
 const PROMISE_HEADER: HeaderName = HeaderName::from_static("quorate-promise-ms");
 
 /// The remedy for an action that is longer than any promise.
-pub(super) const USE_EXEC: &str = "run longer actions under `quorate exec`";
+pub(super) const USE_EXEC: &str = "run longer actions as the command of `quorate exec`";
 
 /// The headers of a response which says that this candidate leads.
 #[derive(Clone, Copy)]
@@ -85,7 +85,7 @@ pub(super) fn requested_time(
         time.map(|time| longest.max(Some(time))).ok_or_else(|| {
             let max_ms = max.as_millis();
             refuse(format!(
-                "forMs={given:?} cannot be promised; give whole milliseconds from 0 to {max_ms} ({limit}), and {USE_EXEC}"
+                "forMs={given:?} is not valid; give whole milliseconds from 0 to {max_ms} ({limit}), and {USE_EXEC}"
             ))
         })
     })
@@ -96,5 +96,8 @@ fn is_misspelt(name: &str) -> bool {
     const UNITS: [&str; 3] = ["ms", "milli", "sec"];
     let letters: String = name.to_lowercase().chars().filter(char::is_ascii_alphabetic).collect();
     let is_unit = |rest: &str| matches!(rest, "" | "s") || UNITS.iter().any(|unit| rest.starts_with(unit));
-    name != "forMs" && letters.strip_prefix("for").is_some_and(is_unit)
+    // A URL that was escaped for HTML has `&amp;` between its parameters.
+    let letters = letters.trim_start_matches("amp");
+    let is_typo = strsim::damerau_levenshtein(letters, "forms") <= 1;
+    name != "forMs" && (is_typo || letters.strip_prefix("for").is_some_and(is_unit))
 }
