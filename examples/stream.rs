@@ -115,5 +115,5 @@ async fn read(leadership: &Leadership, stream: &Client) -> RedisResult<Infallibl
 /// Here the work is done. It may be begun again by the next program, but only one result is stored.
 async fn handle(fields: &[Vec<u8>]) -> String {
     tokio::time::sleep(Duration::from_millis(5)).await;
-    format!("done: {}", fields.last().map(|text| String::from_utf8_lossy(text)).unwrap_or_default())
+    format!("done: {}", fields.last().map_or_default(|text| String::from_utf8_lossy(text)))
 }

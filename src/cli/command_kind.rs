@@ -49,7 +49,7 @@ pub(super) fn flag_values(line: &[OsString], flag: &str) -> Vec<String> {
     let words: Vec<Cow<str>> =
         line.iter().take_while(|word| *word != "--").map(|word| word.to_string_lossy()).collect();
     let value = |index: usize| match words[index].strip_prefix(flag)? {
-        "" => Some(words.get(index + 1).map(ToString::to_string).unwrap_or_default()),
+        "" => Some(words.get(index + 1).map_or_default(ToString::to_string)),
         rest => rest.strip_prefix('=').map(str::to_owned),
     };
     (0..words.len()).filter_map(value).collect()

@@ -57,7 +57,7 @@ mod tests {
         for (key, words) in keys::KEYS.iter().filter_map(|key| Some((key, key.possible_values()?))) {
             let flags = Flags { values: vec![(key, "another".to_owned())], ..Flags::default() };
             let refused = load(&flags, &Environment::new::<&str, &str>([], None)).err();
-            let message = refused.map(|refused| refused.to_string()).unwrap_or_default();
+            let message = refused.map_or_default(|refused| refused.to_string());
             assert!(message.contains(&format!("must be one of {}", words.join(", "))), "{key:?}: {message}");
         }
     }

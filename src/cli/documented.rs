@@ -83,7 +83,7 @@ fn flag_table_row(flag: &Arg) -> String {
             write!(help, " [{label}: `{}`]", list.join("`, `")).unwrap();
         }
     }
-    let short = flag.get_short().map(|letter| format!("`-{letter}`, ")).unwrap_or_default();
+    let short = flag.get_short().map_or_default(|letter| format!("`-{letter}`, "));
     let cells = [format!("{short}`{flag}`"), help].map(|cell| cell.replace('|', "\\|").replace('\n', " "));
     format!("\n| {} |", cells.join(" | "))
 }

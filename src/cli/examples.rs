@@ -63,7 +63,7 @@ fn every_command_has_valid_help_examples() {
 
     for command in std::iter::once(&root).chain(root.get_subcommands()) {
         let name = command.get_name();
-        let after = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+        let after = command.get_after_help().map_or_default(ToString::to_string);
         let examples = after.strip_prefix("Examples:\n");
         let Some(examples) = examples else { panic!("{name}: the help has no examples") };
         let examples: Vec<&str> =

@@ -119,7 +119,7 @@ fn with_common_flags_first(command: Command) -> Command {
 
 /// `-h` has only the first example, and names the command that shows the full help.
 fn with_short_help(command: Command, full_help: &str) -> Command {
-    let long = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let long = command.get_after_help().map_or_default(ToString::to_string);
     let first = long.split("\n\n").next().unwrap_or_default();
     command.after_help(format!("{first}\n\nAll flags and more examples: {full_help}")).after_long_help(long)
 }

@@ -291,7 +291,7 @@ impl InjectArguments {
             is_election_shared: self.shared_election,
             replicas: self.replicas,
             containers: self.container.clone(),
-            command: self.command.clone().map(|ShellWords(words)| words).unwrap_or_default(),
+            command: self.command.clone().map_or_default(|ShellWords(words)| words),
             images: BTreeMap::new(),
             port: self.port,
             converts_probes: !self.no_health,

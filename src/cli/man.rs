@@ -79,7 +79,7 @@ fn page(command: &clap::Command) -> io::Result<Vec<u8>> {
     if command.has_subcommands() {
         man.render_subcommands_section(&mut page)?;
     }
-    let after = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let after = command.get_after_help().map_or_default(ToString::to_string);
     render_after_help(&after).to_writer(&mut page)?;
     Ok(page)
 }

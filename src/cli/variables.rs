@@ -105,6 +105,6 @@ pub(super) fn move_env_to_help(argument: Arg) -> Arg {
 
 /// Names the variable in the long help of a flag.
 pub(super) fn with_variable(argument: Arg, variable: &str) -> Arg {
-    let help = argument.get_help().map(ToString::to_string).unwrap_or_default();
+    let help = argument.get_help().map_or_default(ToString::to_string);
     argument.long_help(format!("{help} [env: {variable}]"))
 }

@@ -160,7 +160,7 @@ async fn poll_leader(elections: &ElectionPoller<'_>, expected: Option<&str>) -> 
     };
     let errors = match &result {
         StatusReport::One(report) => voter_errors(report),
-        StatusReport::Several(set) => set.elections.first().map(voter_errors).unwrap_or_default(),
+        StatusReport::Several(set) => set.elections.first().map_or_default(voter_errors),
     };
     PollResult { has_quorum: result.has_quorum(), situation, errors, success }
 }

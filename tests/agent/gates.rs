@@ -2,7 +2,6 @@
 //! refuses a token, and lets another client write between a read and a write. tests/kubernetes has the tests
 //! with a real API server.
 #![cfg(feature = "kubernetes")]
-#![expect(clippy::float_cmp, reason = "what is counted is whole")]
 
 mod api_errors;
 mod ca_rotation;

@@ -128,10 +128,10 @@ fn voter_data_loss_gives_redlock_py_no_majority() {
     eventually("it leads", || agent.leads() && agent.holds(3));
     let term = agent.term();
     let mut lock = Lock::of(Kind::RedlockPy { voters: 3 }, &voters);
-    for server in 0..3 {
-        voters.servers[server].restart(RestartData::Empty).unwrap();
+    for server in &mut voters.servers {
+        server.restart(RestartData::Empty).unwrap();
         assert!(!lock.take(Some(TTL)), "a second holder");
-        eventually("it is readmitted", || has_lease(&voters.servers[server]) && agent.holds(3));
+        eventually("it is readmitted", || has_lease(server) && agent.holds(3));
     }
     assert_eq!((agent.term(), count(&agent.log(), "lost")), (term, 0));
 }

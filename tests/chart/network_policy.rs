@@ -9,7 +9,7 @@ use super::work_release::WorkRelease;
 
 fn policy_among(all: &[Value]) -> Value {
     let is_it = |one: &&Value| one["kind"] == "NetworkPolicy" && one["metadata"]["name"] == "release-quorate";
-    all.iter().find(is_it).map(|policy| policy["spec"].clone()).unwrap_or_default()
+    all.iter().find(is_it).map_or_default(|policy| policy["spec"].clone())
 }
 
 /// The policy of a worker with the port `web`, where the cluster has the policy `installed`. Null is none.

@@ -265,7 +265,7 @@ fn voter_data_age_is_checked_against_configured_ttl() {
         voters.servers[2].command(&[&["HSET", MEMORY], fields].concat()).unwrap();
         let (report, _) = json(&urls, &["--ttl", ttl]);
         let mut findings = report["findings"].as_array().unwrap().iter();
-        findings.find(|one| one["topic"] == "standing").map(Value::to_string).unwrap_or_default()
+        findings.find(|one| one["topic"] == "standing").map_or_default(Value::to_string)
     };
     let says = |finding: String, words: [&str; 2]| {
         assert!(words.iter().all(|word| finding.contains(word)), "no {words:?} in {finding:?}");

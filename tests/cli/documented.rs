@@ -20,7 +20,7 @@ fn every_alert_has_runbook_heading_and_link() {
         let Some(name) = rule["alert"].as_str() else { continue };
         let summary = text(&rule["annotations"]["summary"]);
         let severity = text(&rule["labels"]["severity"]);
-        let wait = rule["for"].as_str().map(|wait| format!(", `for: {wait}`")).unwrap_or_default();
+        let wait = rule["for"].as_str().map_or_default(|wait| format!(", `for: {wait}`"));
         let part = parts.entry(name).or_insert_with(|| format!("## {name}\n"));
         writeln!(part, "\n**{summary}** `severity: {severity}`{wait}").unwrap();
     }

@@ -8,7 +8,6 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_testkit::candidate::{boot_time, since};
-use quorate_testkit::manual;
 use serde_json::{Value, json};
 
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name};

@@ -56,7 +56,7 @@ impl Simulation {
                 continue;
             };
             let before = self.hosts[host].known[voter];
-            let round_trip = before.map(|known| known.round_trip).unwrap_or_default();
+            let round_trip = before.map_or_default(|known| known.round_trip);
             let mut known = KnownVoter::after(before, &shown, now.at, round_trip);
 
             let instance = shown.memory.instance;

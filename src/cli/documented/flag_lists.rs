@@ -28,7 +28,7 @@ fn generated_service_flags_match_exec_flags() {
     let exec = ExecArguments::augment_args(Command::new("exec"));
     let mut text = SERVICE_FLAGS_START.to_owned();
     for argument in exec.get_arguments().filter(|argument| !is_config_key_flag(argument)) {
-        let help = argument.get_long_help().map(ToString::to_string).unwrap_or_default();
+        let help = argument.get_long_help().map_or_default(ToString::to_string);
         let Some((_, declared)) = help.rsplit_once("[env: ") else { continue };
         let flag = format!("--{}", argument.get_long().unwrap());
         assert_eq!(declared.trim_end_matches(']'), variable(&flag), "a variable has the name of its flag");

@@ -136,7 +136,7 @@ fn describe_last_term(largest: Term, surveys: &[SurveyResponse]) -> String {
     let records = surveys.iter().filter_map(|surveyed| surveyed.result.as_ref().ok());
     let mut records = records.flat_map(Survey::records);
     let record = records.find(|(_, record)| record.term == Some(largest) && !record.who.is_empty());
-    let who = record.map(|(_, record)| HolderInfo::parse(&record.who)).unwrap_or_default();
+    let who = record.map_or_default(|(_, record)| HolderInfo::parse(&record.who));
     let place = [who.cluster.as_deref(), who.address.as_deref()];
     let holder = who.identity.as_deref().map(|name| format!(", of {}", holder_name(Some(name), place)));
     format!("{largest}{}", holder.unwrap_or_default())

@@ -45,5 +45,5 @@ pub(super) fn summary(report: &Report) -> String {
     let summary = |change: &VoterChangeStatus| {
         format!("; change {}: {}", format_voter_change(change), change.stage.word())
     };
-    report.voter_change.as_ref().map(summary).unwrap_or_default()
+    report.voter_change.as_ref().map_or_default(summary)
 }

@@ -71,7 +71,7 @@ pub(super) fn table(set: &SetReport, colour_mode: ColourMode) -> String {
         }
     }
 
-    let notes = set.elections.first().map(|first| first.notes_for_people.as_slice()).unwrap_or_default();
+    let notes = set.elections.first().map_or_default(|first| first.notes_for_people.as_slice());
     if !notes.is_empty() {
         text.push('\n');
         for note in notes {
@@ -100,7 +100,7 @@ pub(super) fn summary(set: &SetReport) -> String {
         let state = if set.has_quorum { "without a leader" } else { "unknown" };
         format!("; {} {state}: {}", without.len(), abbreviate_names(&without))
     };
-    let change = set.elections.first().map(change::summary).unwrap_or_default();
+    let change = set.elections.first().map_or_default(change::summary);
     let work = describe_unready_work(set).map_or_else(String::new, |unready| format!("; work {unready}"));
     format!(
         "{} elections: {}{without}{work}{change}",

@@ -220,7 +220,7 @@ pub fn warm_up(server: LocalServer, ttl: Duration) -> LocalServer {
 /// The value of a name's lease key, whatever the prefix and the layout of the keys.
 fn lease(server: &LocalServer, name: &str) -> String {
     let keys = server.command(&["KEYS", &format!("*{name}*lease*")]).unwrap();
-    keys.lines().next().map(|key| server.command(&["GET", key]).unwrap()).unwrap_or_default()
+    keys.lines().next().map_or_default(|key| server.command(&["GET", key]).unwrap())
 }
 
 pub fn is_reserved(server: &LocalServer, name: &str) -> bool {

@@ -106,9 +106,9 @@ fn pause_survives_candidate_and_rolling_voter_restarts() {
     assert_eq!(paused.code, Some(0), "{paused:?}");
     assert!(!first.leads());
 
-    for voter in 0..3 {
-        voters.servers[voter].restart(RestartData::Empty).unwrap();
-        eventually("a candidate tells it of the pause", || has_operator_requests(&voters.servers[voter]));
+    for server in &mut voters.servers {
+        server.restart(RestartData::Empty).unwrap();
+        eventually("a candidate tells it of the pause", || has_operator_requests(server));
     }
 
     assert_eq!(first.terminate().0, Some(0));

@@ -61,7 +61,9 @@ pub fn dump(server: &LocalServer) -> Keys {
         "hash" => {
             let text = server.command(&["HGETALL", key]).unwrap();
             let lines: Vec<&str> = text.split('\n').collect();
-            Stored::Hash(lines.chunks_exact(2).map(|pair| (pair[0].to_owned(), portable(pair[1]))).collect())
+            Stored::Hash(
+                lines.as_chunks::<2>().0.iter().map(|pair| (pair[0].to_owned(), portable(pair[1]))).collect(),
+            )
         }
         other => panic!("{key} is a {other}"),
     };

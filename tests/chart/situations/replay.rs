@@ -56,7 +56,7 @@ pub fn replay(timeline: &Timeline, monitoring: Monitoring, rules: &Value) -> Vec
     promtool.args(["test", "rules", "cases.yaml"]).current_dir(folder.path());
     promtool.envs([("GOMAXPROCS", "1"), ("GOGC", "400")]);
     let output = PROMTOOL.lock().map(|_running| promtool.output()).unwrap();
-    outcome(output.unwrap()).err().map(|report| parse(&report)).unwrap_or_default()
+    outcome(output.unwrap()).err().map_or_default(|report| parse(&report))
 }
 
 /// Leaves out the rules that select none of these series, because promtool takes almost as long for them as

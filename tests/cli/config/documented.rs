@@ -20,7 +20,7 @@ fn rows() -> Vec<Vec<String>> {
 /// new key comes after the one before it.
 fn page() -> String {
     let row = |key: &Key| {
-        let flag = key.flag.map(|flag| format!(" <br> `{flag}`")).unwrap_or_default();
+        let flag = key.flag.map_or_default(|flag| format!(" <br> `{flag}`"));
         let Key { path, meaning, default, allowed, .. } = key;
         let variable = environment_name(path);
         format!("| `{path}` <br> `{variable}`{flag} | {meaning} | {default} | {allowed} |\n")

@@ -36,7 +36,7 @@ async fn await_all_sentinels(voter: &Voter) {
 }
 
 fn hidden_sentinels_warning(voter: &Voter) -> String {
-    voter.warnings(&scope()).hidden_sentinels.map(|error| error.to_string()).unwrap_or_default()
+    voter.warnings(&scope()).hidden_sentinels.map_or_default(|error| error.to_string())
 }
 
 on_every_server! {

@@ -111,7 +111,7 @@ impl Voters {
     }
 
     pub(super) fn trust(&self) -> TrustServers {
-        self.all.first().map(Voter::trust).unwrap_or_default()
+        self.all.first().map_or_default(Voter::trust)
     }
 
     /// The node that runs this program's elections under `key_prefix`, created on first use.

@@ -300,7 +300,7 @@ mod tests {
             ("POD_IP", "10.0.0.1"),
             ("POD_IPS", "10.0.0.1,fd00::1"),
         ];
-        let addresses = of(&all).map(|pod| pod.addresses).unwrap_or_default();
+        let addresses = of(&all).map_or_default(|pod| pod.addresses);
         assert_eq!(
             addresses,
             ["10.0.0.1", "10.0.0.1", "fd00::1"].map(|ip| ip.parse().unwrap_or(IpAddr::from([0; 4])))

@@ -28,7 +28,7 @@ fn thread_time() -> Duration {
     if let Some(process) = crate::simulated::current() {
         return process.cpu_time();
     }
-    ClockId::CLOCK_THREAD_CPUTIME_ID.now().map(Duration::from).unwrap_or_default()
+    ClockId::CLOCK_THREAD_CPUTIME_ID.now().map_or_default(Duration::from)
 }
 
 #[cfg(test)]

@@ -65,7 +65,7 @@ impl VoterSet {
 
     /// Iterates over the voters in the order of the configuration.
     pub fn iter(self) -> impl Iterator<Item = VoterIndex> + Clone {
-        let end = (u32::BITS - self.0.leading_zeros()) as usize;
+        let end = self.0.bit_width() as usize;
         (0..end).filter(move |&voter| self.contains(voter))
     }
 

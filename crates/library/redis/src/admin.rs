@@ -89,7 +89,7 @@ impl Admin<'_> {
                 Some(survey) => survey,
                 None => survey.insert(parse_survey_header(head, is_complete).ok_or_else(malformed)?),
             };
-            for (election, fields) in page.iter().zip(rest.chunks_exact(SURVEY_ELECTION_FIELDS)) {
+            for (election, fields) in page.iter().zip(rest.as_chunks::<SURVEY_ELECTION_FIELDS>().0) {
                 survey.add(election, fields, *election == self.scope.election());
             }
         }
@@ -142,11 +142,10 @@ impl Admin<'_> {
         let fields = self
             .collect_scan_pages(async |connection, cursor| connection.fields(memory, cursor).await)
             .await?;
-        let record = |pair: &[String]| {
-            let [field, text] = pair else { return None };
+        let record = |[field, text]: &[String; 2]| {
             Some((field.strip_prefix('=')?.to_owned(), SurveyedRecord::from_field(text)))
         };
-        Ok(fields.chunks_exact(2).filter_map(record).collect())
+        Ok(fields.as_chunks().0.iter().filter_map(record).collect())
     }
 
     /// Scans the server's keys for the names of elections. Stops early after `limit`, or if a page fails, as
@@ -193,8 +192,11 @@ impl Admin<'_> {
         let mut reserved = Vec::new();
         for page in Vec::from_iter(names).chunks(ELECTIONS_PER_SCRIPT) {
             let response = self.run_admin(&SURVEY, page, &["0"]).await?;
-            let elections =
-                response.get(SURVEY_HEADER_FIELDS..).unwrap_or_default().chunks_exact(SURVEY_ELECTION_FIELDS);
+            let elections = response
+                .get(SURVEY_HEADER_FIELDS..)
+                .unwrap_or_default()
+                .as_chunks::<SURVEY_ELECTION_FIELDS>()
+                .0;
             let found = page.iter().zip(elections).filter(|(_, fields)| fields[1] == "reserved");
             reserved.extend(found.map(|(&name, _)| name.to_owned()));
         }
@@ -352,7 +354,7 @@ impl Admin<'_> {
             Err(error) if error.kind == VoterErrorKind::NoPerm => return Ok(None),
             fields => fields?,
         };
-        let pairs = fields.chunks_exact(2).filter_map(|pair| <&[String; 2]>::try_from(pair).ok());
+        let pairs = fields.as_chunks().0.iter();
         let is_record = |[field, _]: &&[String; 2]| field.starts_with('=') || field.starts_with(":rest:");
         Ok(Some(pairs.filter(is_record).cloned().map(<(String, String)>::from).collect()))
     }

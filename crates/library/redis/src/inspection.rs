@@ -232,8 +232,7 @@ async fn probe_permissions(
     };
 
     let mut failing = Vec::new();
-    for refusal in refused.chunks_exact(3) {
-        let [command, place, error] = refusal else { continue };
+    for [command, place, error] in refused.as_chunks().0 {
         match Denial::of(error) {
             Some(Denial::Command) => lacking.push(format!("+{}", command.to_ascii_lowercase())),
             // Ignore a denial for the probe's scratch key or channel: elections do not use them.

@@ -57,10 +57,8 @@ impl<F: FnMut(&str)> Arguments<F> {
                 let letter = |is_set, letter| if is_set { letter } else { "" };
                 let marks = letter(options.reads_wait_time, "m");
                 let unused = letter(options.checks_server_unused, "u");
-                let unchanged =
-                    options.unchanged.map(|time| time.as_millis().to_string()).unwrap_or_default();
-                let claim =
-                    options.claim.map(|claim| format_rename_request(claim, scope)).unwrap_or_default();
+                let unchanged = options.unchanged.map_or_default(|time| time.as_millis().to_string());
+                let claim = options.claim.map_or_default(|claim| format_rename_request(claim, scope));
                 self.text(&[marks, unused, &unchanged, &claim].concat());
             }
             Operation::Grant { ballot, ttl, seen, key_did_not_expire, term } => {
@@ -280,7 +278,7 @@ fn parse_memory(fields: &[&str]) -> Option<Memory> {
     // Replace a damaged TTL by the maximum instead of rejecting the response. These TTLs are only advisory,
     // and a candidate caps them at twice its own TTL.
     let capped_ttl = |ttl| ms(ttl).map_or(MAX_TTL, |ttl| ttl.min(MAX_TTL));
-    let proven = |time| number(time).map(Duration::from_millis).unwrap_or_default();
+    let proven = |time| number(time).map_or_default(Duration::from_millis);
     let waited = number(waited).map(Duration::from_millis)?;
     Some(Memory {
         instance: instance.parse().ok()?,

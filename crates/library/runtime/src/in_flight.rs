@@ -227,7 +227,7 @@ impl InFlight {
 
     /// The voter's problems that do not fail requests, such as a failed subscription.
     pub(super) fn warnings(&self, voter: VoterIndex) -> Warnings {
-        self.voters.get(voter).map(ScopedVoter::warnings).unwrap_or_default()
+        self.voters.get(voter).map_or_default(ScopedVoter::warnings)
     }
 
     pub(super) fn pending_voters(&self) -> VoterSet {

@@ -295,7 +295,7 @@ impl ElectionTask {
                 voters: self.settings.candidate_info.voters.list(),
                 on_epoch_reset: self.settings.on_epoch_reset,
                 policy: self.settings.policy,
-                trust_servers: dependencies.voters.first().map(|one| one.voter.trust()).unwrap_or_default(),
+                trust_servers: dependencies.voters.first().map_or_default(|one| one.voter.trust()),
                 planted: quorate_proto::Mutation::default(),
             },
             Box::new(randomness::CoreRandomness(SystemRandomness::new()?)),

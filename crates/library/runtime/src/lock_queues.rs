@@ -61,10 +61,8 @@ impl LockQueues {
         };
         // Use only the voters that currently count for a quorum: before a change of voters begins, some
         // waiters may not know the new voters.
-        let deciding = voters
-            .first()
-            .map(|one| one.scope.lists().list().voters_counted_for_quorum())
-            .unwrap_or_default();
+        let deciding =
+            voters.first().map_or_default(|one| one.scope.lists().list().voters_counted_for_quorum());
         let mut all: Vec<_> = deciding.iter().filter(|&index| !voters[index].voter.is_silent()).collect();
         all.sort_by_key(|&index| voters[index].voter.name());
         let (avoided, healthy): (Vec<_>, Vec<_>) = all.into_iter().partition(has_failed);

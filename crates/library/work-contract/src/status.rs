@@ -240,7 +240,7 @@ impl WorkStatus {
     /// How the command of this term has ended, unless a later term has begun.
     #[must_use]
     pub fn run_result(&self, term: Term) -> RunResult {
-        self.work_in_term(term).map(|work| work.run).unwrap_or_default()
+        self.work_in_term(term).map_or_default(|work| work.run)
     }
 
     /// How the job of this term has ended.
@@ -258,7 +258,7 @@ impl WorkStatus {
     /// How work has ended since [`WorkEvent::ResultsCounted`].
     #[must_use]
     pub fn results(&self) -> WorkResults {
-        self.command.map(|command| command.results).unwrap_or_default()
+        self.command.map_or_default(|command| command.results)
     }
 
     fn cool_down(&mut self, cause: CooldownCause, now: Moment) {

@@ -169,7 +169,7 @@ fn describe_voters(settings: &Settings) -> String {
     };
     let mut words = settings.options.iter().flat_map(|word| word.splitn(2, '='));
     let prefix = words.find(|word| *word == "--key-prefix").and(words.next());
-    voters + &prefix.map(|prefix| format!("{KEY_PREFIX_SEPARATOR}{prefix}")).unwrap_or_default()
+    voters + &prefix.map_or_default(|prefix| format!("{KEY_PREFIX_SEPARATOR}{prefix}"))
 }
 
 /// Warns if a variable of the container differs from a flag in `--options`. The candidate follows the flag,

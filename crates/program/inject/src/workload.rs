@@ -129,7 +129,7 @@ impl Workload {
     }
 
     pub(crate) fn namespace_flag(&self) -> String {
-        self.namespace.as_ref().map(|namespace| format!(" -n {namespace}")).unwrap_or_default()
+        self.namespace.as_ref().map_or_default(|namespace| format!(" -n {namespace}"))
     }
 
     /// Whether the pod template has the label that the injector selects.

@@ -81,7 +81,8 @@ fn hold(client: &Client) -> Option<HoldInterval> {
     let lease = client.begin(Some(response).filter(|response| response.code == 200)?)?;
     let from = boot_time();
     std::thread::sleep(WORK_DURATION);
-    let hold = Some(HoldInterval { term: lease.term, from, until: boot_time() }).filter(|_| lease.may_work());
+    let hold = HoldInterval { term: lease.term, from, until: boot_time() };
+    let hold = lease.may_work().then_some(hold);
     // On a busy machine the lease may have expired.
     client.send_request("DELETE", &format!("/leases/{}", lease.id), &[], b"");
     hold

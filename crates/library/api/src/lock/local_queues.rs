@@ -109,7 +109,7 @@ impl LocalQueues {
 
 impl Waiter<'_> {
     fn with_queue<T: Default>(&self, action: impl FnOnce(&mut LocalQueue) -> T) -> T {
-        self.local_queues.all().get_mut(&self.key).map(action).unwrap_or_default()
+        self.local_queues.all().get_mut(&self.key).map_or_default(action)
     }
 
     /// Why this waiter has not got the lock, according to the first waiter's candidate. A candidate that has

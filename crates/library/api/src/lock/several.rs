@@ -228,7 +228,6 @@ impl LocksBuilder {
 
 impl Locks {
     /// Each lock, in the order of the names' bytes.
-    #[must_use]
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &Lock> {
         self.all.iter()
     }

@@ -83,7 +83,7 @@ impl AdmissionState {
     }
 
     pub(super) fn load(&self) -> Load {
-        self.admission.as_ref().map(Admission::load).unwrap_or_default()
+        self.admission.as_ref().map_or_default(Admission::load)
     }
 
     /// Whether the task reads release notifications now. They stay in their channels while overload makes the

@@ -52,7 +52,7 @@ pub(super) fn find(
 
 fn describe(sighting: LeaderSighting, core: &Candidate, reporter: &Reporter) -> ObservedLeader {
     let LeaderSighting { ballot, term, voter, last_seen_alive } = sighting;
-    let who = reporter.voters.who(voter).map(HolderInfo::parse).unwrap_or_default();
+    let who = reporter.voters.who(voter).map_or_default(HolderInfo::parse);
     let ttl = core.voter(voter).observation.and_then(|seen| seen.ttl).unwrap_or(core.settings().timing.ttl);
     let member = who.member;
     ObservedLeader { ballot, leader: who.leading(term), last_seen_alive, ttl, member }

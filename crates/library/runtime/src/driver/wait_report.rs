@@ -129,5 +129,5 @@ fn wait(now: Moment, wait_estimate: &WaitEstimate, core: &Candidate, reporter: &
 
 fn holder(voter: VoterIndex, core: &Candidate, reporter: &Reporter) -> Option<Leader> {
     let term = core.voter(voter).observation?.term;
-    Some(reporter.voters.who(voter).map(HolderInfo::parse).unwrap_or_default().leading(term))
+    Some(reporter.voters.who(voter).map_or_default(HolderInfo::parse).leading(term))
 }

@@ -263,7 +263,7 @@ impl WorkSteering {
 impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> StateFile<T> {
     fn load(state_dir: Option<&Path>, name: &str) -> Self {
         let path = state_dir.map(|directory| directory.join(name));
-        Self { saved: path.as_deref().map(load).unwrap_or_default(), path }
+        Self { saved: path.as_deref().map_or_default(load), path }
     }
 
     fn differs_from(&self, value: Option<&T>) -> bool {

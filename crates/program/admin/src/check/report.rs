@@ -214,7 +214,7 @@ fn voter_facts(voter: &ExaminedVoter, polled: &crate::status::VoterReport) -> Vo
         eviction_policy: printable_field("maxmemory_policy"),
         persistence: persistence(voter),
         replicas: voter.info_number("connected_slaves"),
-        lacking_rights: inspection.map(|inspection| inspection.lacking.clone()).unwrap_or_default(),
+        lacking_rights: inspection.map_or_default(|inspection| inspection.lacking.clone()),
         electorate: voter
             .poll
             .details

@@ -79,7 +79,7 @@ pub(super) fn validate(
     let (assumed, used): (Vec<_>, Vec<_>) = in_memories.partition(|&ttl| ttl >= MAX_TTL);
     let longest_used =
         records().filter_map(|(_, record)| record.ttl).chain(used).fold(own_ttl, Duration::max);
-    let unseen = assumed.first().map(|&ttl| max_ttl.unwrap_or(ttl)).unwrap_or_default();
+    let unseen = assumed.first().map_or_default(|&ttl| max_ttl.unwrap_or(ttl));
     let wait = observer_wait(longest_used.max(unseen).min(MAX_TTL));
     let is_ttl_assumed = max_ttl.is_none() && unseen > longest_used;
 

@@ -249,7 +249,7 @@ impl Report {
             list,
             answering,
             members,
-            trust_servers: polls.first().map(|poll| poll.trust).unwrap_or_default(),
+            trust_servers: polls.first().map_or_default(|poll| poll.trust),
             unwitnessed_primaries: Vec::new(),
             voters_answering: answering.len(),
             voters_held: held.len(),

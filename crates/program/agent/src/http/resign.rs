@@ -107,7 +107,7 @@ pub(super) async fn resign(
         let term = more.is_empty().then_some(*term);
         let response = handover_response(led, term, seconds).await;
         let header = term.map(|term| [(TERM_HEADER, numeric_header(term.into()))]);
-        return Ok((header.map(HeaderMap::from_iter).unwrap_or_default(), response).into_response());
+        return Ok((header.map_or_default(HeaderMap::from_iter), response).into_response());
     }
 
     let who = match &entries[..] {

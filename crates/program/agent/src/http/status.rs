@@ -72,7 +72,7 @@ impl SetWithVoters {
         let entries = endpoints.directory.all();
         // All elections have the same voters, so any one of them can describe the voters.
         let handle = endpoints.voter_monitor().or_else(|| entries.first().map(|entry| &entry.handle));
-        let voters = handle.map(|handle| handle.view().voter_statuses(now.at)).unwrap_or_default();
+        let voters = handle.map_or_default(|handle| handle.view().voter_statuses(now.at));
         let describe = |VoterStatus { name, reachable, standing, error, .. }| SetVoter {
             name,
             reachable,

@@ -92,9 +92,8 @@ pub(super) fn allow_signals(
     } else {
         pod.has_host_pid().then_some("hostPID")
     };
-    let danger = shared
-        .map(|key| format!(", and with {key} it may keep running while a new leader works"))
-        .unwrap_or_default();
+    let danger =
+        shared.map_or_default(|key| format!(", and with {key} it may keep running while a new leader works"));
     let warning = |how: &str, remedy: &str| {
         format!(
             "if the work changes its user{how}, it gets no stop signal{danger}: in container {name}, {remedy}"

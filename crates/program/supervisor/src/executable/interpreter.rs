@@ -156,7 +156,7 @@ mod tests {
         let path = folder.path().join("job");
         let error_for = |text: &[u8]| {
             std::fs::write(&path, text).unwrap();
-            check(&path).err().map(|error| error.message).unwrap_or_default()
+            check(&path).err().map_or_default(|error| error.message)
         };
 
         for line in ["#!/bin/sh", "#! /bin/sh -e", "#!/usr/bin/env python3", "#!/usr/bin/env\tbash"] {

@@ -101,7 +101,7 @@ impl<In: DeserializeOwned, Out: Serialize> Link<In, Out> {
     pub(super) fn send(&mut self, message: &Out) {
         // Serializing fails only for maps whose keys are not strings, which no message has.
         if let (Some(_), Ok(line)) = (&self.writer, serde_json::to_vec(message)) {
-            self.backlog.extend(line.into_iter().chain([b'\n']));
+            self.backlog.extend(line.into_iter().chain(*b"\n"));
         }
     }
 

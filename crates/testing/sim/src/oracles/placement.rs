@@ -154,7 +154,7 @@ pub(super) fn shares(history: &History, verdict: &mut Verdict) {
     };
     let shares: BTreeMap<_, _> = members.map(|&process| (process, share(process))).collect();
     let is_even = shares.values().all(|one| shares.values().all(|other| one.abs_diff(*other) <= 1));
-    let moved = history.tenures.last().map(|tenure| tenure.span.start).unwrap_or_default();
+    let moved = history.tenures.last().map_or_default(|tenure| tenure.span.start);
     let is_settled = moved + FINAL_STABLE_PERIOD <= history.ended;
     verdict.check(Oracle::Shares, is_even && is_settled, || {
         format!("the shares are {shares:?} since {moved:?}")

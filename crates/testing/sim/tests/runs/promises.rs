@@ -15,7 +15,7 @@ const PROGRAMS: [fn(Arc<Process>) -> LocalBoxFuture<'static, ()>; 3] = [
 ];
 
 /// The leadership of host 0 ends while its worker acts.
-fn assert_kept(oracle: Oracle, end: impl AsyncFn(&Arc<World>)) {
+fn assert_kept(oracle: Oracle, end: impl AsyncFn(&Arc<World>) + Copy) {
     for program in PROGRAMS {
         let history = run(async |world| {
             world.start(0, program);
