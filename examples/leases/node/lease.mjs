@@ -1,4 +1,4 @@
-// A client of `quorate agent` for Node.js 18 and later, on Linux. It follows the four rules of docs/libraries/http.md.
+// A client of `quorate agent` for Node.js 26 and later, on Linux. It follows the four rules of docs/libraries/http.md.
 // Keep it out of bundles: the watchdog thread loads this file again.
 
 import { randomUUID } from "node:crypto";
@@ -164,25 +164,16 @@ class Lease {
    * @param {AbortSignal} [signal]
    */
   async #request(method, path, body, signal) {
-    signal?.throwIfAborted();
-    const request = new AbortController();
-    const abort = () => request.abort();
-    const timer = setTimeout(abort, (body?.waitMs ?? 0) + RESPONSE_TIMEOUT_MS);
-    signal?.addEventListener("abort", abort);
-    try {
-      const response = await fetch(this.#leases + path, {
-        method,
-        headers: { "Content-Type": "application/json", "Quorate-Lease-Id": this.#id },
-        body: JSON.stringify(body),
-        signal: request.signal,
-      });
-      const text = await response.text();
-      if (!response.ok) throw new Refusal(response.status, text);
-      return text;
-    } finally {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", abort);
-    }
+    const timeout = AbortSignal.timeout((body?.waitMs ?? 0) + RESPONSE_TIMEOUT_MS);
+    const response = await fetch(this.#leases + path, {
+      method,
+      headers: { "Content-Type": "application/json", "Quorate-Lease-Id": this.#id },
+      body: JSON.stringify(body),
+      signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
+    });
+    const text = await response.text();
+    if (!response.ok) throw new Refusal(response.status, text);
+    return text;
   }
 }
 
