@@ -1,9 +1,7 @@
 // What scripts/tools.sh compiles for the tests of alerts on a cluster. One module lets the programs share their dependencies.
 module monitoring
 
-go 1.26.0
-
-toolchain go1.26.8
+go 1.27.0
 
 tool (
 	github.com/prometheus-operator/prometheus-operator/cmd/operator

@@ -1,8 +1,6 @@
 module programs
 
-go 1.26.0
-
-toolchain go1.26.8
+go 1.27.0
 
 godebug default=go1.26
 
