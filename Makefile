@@ -134,10 +134,10 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, example 
 	luacheck --quiet crates/library/redis/lua
 	.tools/actionlint/bin/actionlint
 	scripts/check-tree.sh
-	$(NODE_MODULES)/.bin/tsc --strict --allowJs --checkJs --noEmit --skipLibCheck --target es2022 --lib es2022 --module node16 \
+	$(NODE_MODULES)/.bin/tsc --strict --allowJs --checkJs --noEmit --skipLibCheck --target es2026 --lib es2026 --module nodenext \
 	    --typeRoots $(NODE_MODULES)/@types --types node $(NODE_SOURCES)
 	$(NODE_MODULES)/.bin/biome check --error-on-warnings --config-path examples/leases/lint $(NODE_SOURCES)
-	javac --release 17 -Xlint:all -Xdoclint:all/protected -Werror -d target/java \
+	javac --release 25 -Xlint:all -Xdoclint:all/protected -Werror -d target/java \
 	    examples/leases/java/*.java tests/agent/example_client/*.java
 
 .PHONY: docs
@@ -232,7 +232,7 @@ test-python: ## the Python package: types, style, tests with real servers and pa
 
 .PHONY: test-go
 test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, real agents and an API server (TESTS=PartOfAName)
-	@scripts/tools.sh rust redis apiserver
+	@scripts/tools.sh rust golang redis apiserver
 	@$(BUILD_RELEASED)
 	$(BUILD)
 	$(BOUNDED) scripts/go.sh test '$(TESTS)'
@@ -318,7 +318,7 @@ deny: ## licences, duplicates and sources of everything that is built in
 
 .PHONY: advisories
 advisories: ## known vulnerabilities of the dependencies in Rust and Go; needs a network
-	@scripts/tools.sh rust deny
+	@scripts/tools.sh rust golang deny
 	.tools/deny/bin/cargo-deny --locked --workspace check advisories
 	scripts/go.sh advisories
 

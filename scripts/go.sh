@@ -17,7 +17,7 @@ die() {
     exit 1
 }
 
-PATH=$("$(scripts/cluster/go.sh)" -C scripts/cluster/programs env GOROOT)/bin:$PATH
+PATH=$(go -C go env GOROOT)/bin:$PATH
 # Without inlining and debug information, compiling takes a third less time. In the environment, because a test builds the operator.
 export GOFLAGS="-buildvcs=false -trimpath '-gcflags=all=-l -dwarf=false' '-ldflags=-s -w'"
 

@@ -22,8 +22,8 @@
 #   registry    docker-registry, a registry of images                           (what the tests need)
 #   balancer    HAProxy                                                         (what the tests need)
 #   lint        shellcheck, luacheck and actionlint
-#   nodejs      Node.js 18 or later                                             (what the example clients need)
-#   jdk         a JDK for Java 17 or later                                      (what the example clients need)
+#   nodejs      Node.js 26 or later                                             (what the example clients need)
+#   jdk         a JDK for Java 25 or later                                      (what the example clients need)
 #   typescript  TypeScript and Biome                                            (what checks the Node.js client)
 #   etcd        etcd and etcdctl                                                (what the comparison needs)
 #   recording   Python packages that draw a terminal                            (what recording the demo needs)
@@ -40,7 +40,7 @@
 #   cluster     those, and Kubernetes                                           (what the test cluster needs)
 #   monitoring  the Prometheus operator and a Prometheus, which are compiled    (what the cluster's tests of alerts need)
 #   apiserver   etcd, and the API server of that Kubernetes                     (what the Go operator needs)
-#   golang      a Go, if there is none                                       (what the Go modules need)
+#   golang      Go 1.27 or later                                                (what the Go modules need)
 #   maturin     maturin                                                         (what building the wheel needs)
 #   python      mypy, ruff, pytest, and other people's packages                 (what the Python package needs)
 #   oldest      Python 3.9 with the tests' packages, if there is a micromamba   (what the Python package needs)
@@ -112,9 +112,8 @@ fetch_conda() { # package=version, folder
 die_of_missing() {
     local package names=() more=() message="missing: $*."
     local -A fedora=([libc6-dev]='glibc-devel glibc-static' [redis-server]=valkey-compat-redis [redis-tools]=valkey-compat-redis
-        [iproute2]=iproute [shellcheck]=ShellCheck [golang-go]=golang [etcd-server]=etcd [etcd-client]=etcd
-        [postgresql]=postgresql-server [postgresql-client]=postgresql [docker.io]=moby-engine [lua-check]=luacheck
-        [default-jdk-headless]=java-devel)
+        [iproute2]=iproute [shellcheck]=ShellCheck [etcd-server]=etcd [etcd-client]=etcd
+        [postgresql]=postgresql-server [postgresql-client]=postgresql [docker.io]=moby-engine [lua-check]=luacheck)
     for package in $(missing_basics); do [[ " $* " == *" $package "* ]] || more+=("$package"); done
     [ ${#more[@]} -eq 0 ] || message+=" 'make test' also needs: ${more[*]}."
     set -- "$@" "${more[@]}"
@@ -349,21 +348,20 @@ lint() {
 }
 
 compile_actionlint() { # version, folder
+    golang
     printf 'tools: compiling actionlint %s\n' "$1"
-    CGO_ENABLED=0 GOBIN=$2/bin GOFLAGS=-modcacherw "$(scripts/cluster/go.sh)" install -trimpath -gcflags 'all=-l -dwarf=false' \
+    CGO_ENABLED=0 GOBIN=$2/bin GOFLAGS=-modcacherw go install -trimpath -gcflags 'all=-l -dwarf=false' \
         "github.com/rhysd/actionlint/cmd/actionlint@$1"
 }
 
 nodejs() {
-    have node || debian nodejs
-    [ "$(node --print 'process.versions.node.split(".")[0]')" -ge 18 ] ||
-        die "the example client needs Node.js 18 or later: put one first in PATH, then run make again"
+    [[ $(node --version 2>&1) =~ ^v([0-9]+) && ${BASH_REMATCH[1]} -ge 26 ]] ||
+        die "the example client needs Node.js 26 or later: get it from https://nodejs.org, put it first in PATH, then run make again"
 }
 
 jdk() {
-    have javac || debian default-jdk-headless
-    [[ $(javac -version 2>&1) =~ javac\ ([0-9]+) && ${BASH_REMATCH[1]} -ge 17 ]] ||
-        die "the example client needs a JDK 17 or later: put one first in PATH, then run make again"
+    [[ $(javac -version 2>&1) =~ javac\ ([0-9]+) && ${BASH_REMATCH[1]} -ge 25 ]] ||
+        die "the example client needs a JDK 25 or later: get one from https://adoptium.net, put it first in PATH, then run make again"
 }
 
 typescript() {
@@ -408,7 +406,11 @@ etcd() {
     fi
 }
 
-golang() { have go || debian golang-go; }
+# In a module, an older Go may fetch the version of go.mod by itself.
+golang() {
+    [[ $(go -C go version 2>&1) =~ go\ version\ go1\.([0-9]+) && ${BASH_REMATCH[1]} -ge 27 ]] ||
+        die "Go 1.27 or later is missing: get it from https://go.dev/dl, put it first in PATH, then run make again"
+}
 
 nodes() {
     local missing=()
@@ -471,12 +473,12 @@ monitoring() {
 }
 
 compile_monitoring() { # folder
-    local go sources module=scripts/cluster/monitoring
-    go=$(scripts/cluster/go.sh)
+    local sources module=scripts/cluster/monitoring
+    golang
     printf 'tools: compiling the Prometheus operator and Prometheus, which takes some minutes\n'
-    CGO_ENABLED=0 nice "$go" build -C "$module" -trimpath -gcflags 'all=-l -dwarf=false' -ldflags '-s -w' \
+    CGO_ENABLED=0 nice go build -C "$module" -trimpath -gcflags 'all=-l -dwarf=false' -ldflags '-s -w' \
         -tags remove_all_sd,enable_kubernetes_sd -o "$1/" tool
-    sources=$("$go" list -C "$module" -m -f '{{.Dir}}' github.com/prometheus-operator/prometheus-operator)
+    sources=$(go list -C "$module" -m -f '{{.Dir}}' github.com/prometheus-operator/prometheus-operator)
     cat "$sources"/example/prometheus-operator-crd/*_{prometheuses,prometheusrules,podmonitors,servicemonitors,probes}.yaml >"$1/crds.yaml"
 }
 

@@ -13,4 +13,6 @@ jobs:
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with: {go-version: "1.27", cache: false}
       - run: make advisories

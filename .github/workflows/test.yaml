@@ -49,6 +49,12 @@ jobs:
         with:
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v3
+      - uses: actions/setup-go@v6
+        with: {go-version: "1.27", cache: false}
+      - uses: actions/setup-java@v5
+        with: {distribution: temurin, java-version: "25"}
+      - uses: actions/setup-node@v6
+        with: {node-version: "26"}
       # Unlike make, it fails if a test could not try its case.
       - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run ${FULL:+--all} "$TARGET"
       - if: failure()

@@ -34,12 +34,12 @@ heartbeat() {
 # All in one command: while one program is linked, which takes one core, others are compiled.
 # Without inlining and debug information, compiling takes a third less time.
 build() { # folder
-    local began=$SECONDS go pulse status=0
-    go=$(scripts/cluster/go.sh)
+    local began=$SECONDS pulse status=0
+    scripts/tools.sh golang
     say "building Kubernetes $KUBERNETES"
     heartbeat 9>&- &
     pulse=$!
-    CGO_ENABLED=0 "$go" build -C "$PROGRAMS" -trimpath -gcflags 'all=-l -dwarf=false' -ldflags "$(stamp)" -o "$1/" ./dns \
+    CGO_ENABLED=0 go build -C "$PROGRAMS" -trimpath -gcflags 'all=-l -dwarf=false' -ldflags "$(stamp)" -o "$1/" ./dns \
         k8s.io/kubernetes/cmd/{kube-apiserver,kubectl,kube-controller-manager,kube-scheduler,kube-proxy,kubelet} ||
         status=$?
     kill "$pulse"
