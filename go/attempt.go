@@ -90,16 +90,15 @@ func (t *attempt) withdraw() {
 // isOutcomeUnknown reports whether the agent may have executed the request despite err. A proxy that loses the response
 // returns its own 5xx status, without a code.
 func isOutcomeUnknown(err error) bool {
-	var agentErr *Error
-	if errors.As(err, &agentErr) {
+	if agentErr, ok := errors.AsType[*Error](err); ok {
 		return agentErr.Status >= 500 && agentErr.Code == ""
 	}
 	return errors.Is(err, ErrUnreachable) && !isDialError(err)
 }
 
 func isDialError(err error) bool {
-	var opErr *net.OpError
-	return errors.As(err, &opErr) && opErr.Op == "dial"
+	opErr, ok := errors.AsType[*net.OpError](err)
+	return ok && opErr.Op == "dial"
 }
 
 // cleanUp runs release in a goroutine and waits for it, but for at most cleanupTimeout after ctx is done.

@@ -24,9 +24,7 @@ func TestLocksExcludeEachOtherAndTermsGrow(t *testing.T) {
 	var group sync.WaitGroup
 	overTCP := connect(t, quorate.Config{Address: voters.StartAgent(t, "other").Address})
 	for _, client := range []*quorate.Client{clientOf(t, sharedAgent), clientOf(t, sharedAgent), overTCP, overTCP} {
-		group.Add(1)
-		go func() {
-			defer group.Done()
+		group.Go(func() {
 			for range 5 {
 				lease, err := client.Lock(ctx, name)
 				if err != nil {
@@ -45,7 +43,7 @@ func TestLocksExcludeEachOtherAndTermsGrow(t *testing.T) {
 					t.Errorf("after the release: %v", err)
 				}
 			}
-		}()
+		})
 	}
 	group.Wait()
 }

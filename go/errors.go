@@ -51,8 +51,7 @@ func (e *Error) Is(target error) bool {
 
 // httpStatus returns the status of an error response, or 0 for any other error.
 func httpStatus(err error) int {
-	var agentErr *Error
-	if errors.As(err, &agentErr) {
+	if agentErr, ok := errors.AsType[*Error](err); ok {
 		return agentErr.Status
 	}
 	return 0

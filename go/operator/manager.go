@@ -145,9 +145,9 @@ func (m *electedManager) overrideOptions(options manager.Options) manager.Option
 	options.LeaderElectionResourceLockInterface = &startupLock{name: m.name, campaign: m.campaign}
 	options.LeaderElectionReleaseOnCancel = false
 	// If client-go timed out, the manager would return without waiting for its runnables.
-	options.LeaseDuration, options.RenewDeadline, options.RetryPeriod = ptr.To(2*never), ptr.To(never), ptr.To(time.Hour)
+	options.LeaseDuration, options.RenewDeadline, options.RetryPeriod = new(2*never), new(never), new(time.Hour)
 	// Without a timeout, the inner Start returns only after all runnables have returned.
-	options.GracefulShutdownTimeout = ptr.To(time.Duration(-1))
+	options.GracefulShutdownTimeout = new(time.Duration(-1))
 	userBaseContext := options.BaseContext
 	if userBaseContext == nil {
 		userBaseContext = context.Background

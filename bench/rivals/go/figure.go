@@ -37,7 +37,7 @@ func (f figure) print(kind string) {
 
 func readProcessorTime() processorTime {
 	used := processorTime{client: cpu(os.Getpid())}
-	for _, pid := range strings.Split(os.Getenv("BENCH_PIDS"), ",") {
+	for pid := range strings.SplitSeq(os.Getenv("BENCH_PIDS"), ",") {
 		used.servers += cpu(must(strconv.Atoi(pid)))
 	}
 	return used

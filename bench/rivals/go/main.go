@@ -40,7 +40,7 @@ func main() {
 
 func connectRedsync() locker {
 	var pools []redis.Pool
-	for _, port := range strings.Split(os.Getenv("BENCH_PORTS"), ",") {
+	for port := range strings.SplitSeq(os.Getenv("BENCH_PORTS"), ",") {
 		pools = append(pools, goredis.NewPool(client.NewClient(&client.Options{Addr: "127.0.0.1:" + port})))
 	}
 	locks := redsync.New(pools...)

@@ -38,7 +38,7 @@ type replica struct {
 func newTrial(t *testing.T) *trial {
 	t.Parallel()
 	name := fmt.Sprint("trial-", trialCount.Add(1))
-	_, err := cluster.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{})
+	_, err := cluster.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{Name: name}, metav1.CreateOptions{})
 	testbed.Check(t, err)
 	object := metav1.ObjectMeta{Name: "jobs", Labels: map[string]string{"example.quorate.dev/counter": "yes"}}
 	_, err = cluster.CoreV1().ConfigMaps(name).Create(t.Context(), &corev1.ConfigMap{ObjectMeta: object}, metav1.CreateOptions{})
