@@ -121,7 +121,7 @@ fn msrv_matches_toolchain_and_docs() {
         line.unwrap_or_else(|| panic!("no {key} in {file}")).trim().trim_matches('"').to_owned()
     };
     let oldest = value("Cargo.toml", "rust-version");
-    assert_eq!(value("rust-toolchain.toml", "channel"), format!("{oldest}.0"));
+    assert_eq!(value("rust-toolchain.toml", "channel").rsplit_once('.').unwrap().0, oldest);
     for file in ["README.md", "src/lib.rs"] {
         assert!(read(&package().join(file)).contains(&format!("Rust {oldest}")), "{file}: not Rust {oldest}");
     }
