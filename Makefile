@@ -125,7 +125,7 @@ NODE_SOURCES = examples/leases/node/*.mjs tests/agent/example_client/*.mjs
 
 .PHONY: lint
 lint: ## formatting, clippy, both feature sets, documentation, scripts, example clients, and what may not be committed
-	@scripts/tools.sh rust lint nodejs typescript jdk
+	@scripts/tools.sh cpython rust lint nodejs typescript jdk
 	cargo fmt --all --check
 	cargo clippy $(EVERYTHING) --bins --benches --test '*' -- -D warnings
 	RUSTDOCFLAGS='-D warnings' cargo doc $(EVERYTHING) --no-deps --quiet
@@ -201,34 +201,29 @@ test-servers: ## what a voter does, on Redis 7.2, 7.4 and 8.8 and on Valkey 9.1,
 # Where `wheel` puts it, and where the tests unpack it.
 WHEELS = target/wheels
 PACKAGE = target/python/package
-python_with = PYTHONPATH="$(CURDIR)/$(PACKAGE):$(CURDIR)/.tools/$(1):$(CURDIR)/.tools/python" .tools/$(2)
-PYTHON = $(call python_with,python-tests,python-tests/python)
-# The oldest Python that the package is for, if there is one.
-OLDEST = $(call python_with,python-39/packages,python-39/bin/python)
-NEWEST = $(call python_with,python-newest/packages,python-newest/bin/python)
+PYTHON = PYTHONPATH="$(CURDIR)/$(PACKAGE):$(CURDIR)/.tools/python-tests:$(CURDIR)/.tools/python" .tools/python-tests/python
 PYTEST = -m pytest --config-file python/pyproject.toml python/tests $(if $(TESTS),-k '$(TESTS)')
 NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_package_installs_from[source]'
-TYPED_SCRIPTS = scripts/chart/library-schema.py scripts/notices.py scripts/rename-wheel.py bench/scale
+TYPED_SCRIPTS = scripts/chart/library-schema.py scripts/rename-wheel.py bench/scale
+# `make image` and the Dockerfile run this script with the python3 of Debian 12.
+DEBIAN_SCRIPTS = scripts/notices.py
 UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)/quorate-*.whl $(PACKAGE)
 
 .PHONY: test-python
 test-python: PROFILE = dev
 test-python: WHEELS = target/python
-test-python: ## the Python package: types, style, tests with real servers and packages (FULL=yes: on three Pythons)
-	@scripts/tools.sh rust redis neighbours python maturin $(if $(FULL),oldest newest)
+test-python: ## the Python package: types, style, tests with real servers and packages (FULL=yes: also its installation from source)
+	@scripts/tools.sh cpython rust redis neighbours python maturin
 	@$(MAKE) --no-print-directory wheel PROFILE='$(PROFILE)' WHEELS='$(WHEELS)'
 	$(BUILD)
 	@scripts/dependencies.sh put
 	$(UNPACK)
 	cd python && ../.tools/python-tests/bin/ruff format --check && ../.tools/python-tests/bin/ruff check
-	cd python && export PYTHONPATH="$(CURDIR)/.tools/python-tests" && ../.tools/python-tests/python -m mypy && \
-	    ../.tools/python-tests/python -m mypy --python-version 3.9 package
+	cd python && PYTHONPATH="$(CURDIR)/.tools/python-tests" ../.tools/python-tests/python -m mypy
 	.tools/python-tests/bin/ruff check --config python/pyproject.toml --line-length 135 $(TYPED_SCRIPTS)
-	PYTHONPATH=.tools/python-tests .tools/python-tests/python -m mypy --strict --cache-dir target/mypy $(TYPED_SCRIPTS)
+	.tools/python-tests/bin/ruff check --config python/pyproject.toml --line-length 135 --target-version py311 $(DEBIAN_SCRIPTS)
+	PYTHONPATH=.tools/python-tests .tools/python-tests/python -m mypy --strict --cache-dir target/mypy $(TYPED_SCRIPTS) $(DEBIAN_SCRIPTS)
 	$(BOUNDED) env $(PYTHON) $(PYTEST) $(if $(FULL),,$(NOT_FROM_SOURCE))
-	@# The source makes the same wheel there.
-	[ -z '$(FULL)' ] || [ ! -e .tools/python-39 ] || $(BOUNDED) env $(OLDEST) $(PYTEST) $(NOT_FROM_SOURCE)
-	[ -z '$(FULL)' ] || [ ! -e .tools/python-newest ] || $(BOUNDED) env $(NEWEST) $(PYTEST) $(NOT_FROM_SOURCE)
 
 .PHONY: test-go
 test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, real agents and an API server (TESTS=PartOfAName)
@@ -324,7 +319,7 @@ advisories: ## known vulnerabilities of the dependencies in Rust and Go; needs a
 
 .PHONY: check-macos
 check-macos: ## that the Rust library and the Python package compile for macOS, as far as that shows without Apple's SDK
-	@scripts/tools.sh rust macos
+	@scripts/tools.sh cpython rust macos
 	scripts/check-macos.sh
 
 ##@ Benchmarks
@@ -377,8 +372,8 @@ static: ## a binary that needs no C library, for any image: target/static/quorat
 	@printf 'target/static/quorate\n'
 
 .PHONY: wheel
-wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: target/wheels
-	@scripts/tools.sh rust maturin
+wheel: ## the Python package, for CPython 3.15 and later, not free-threaded: target/wheels
+	@scripts/tools.sh cpython rust maturin
 	@# The test that installs a repository builds there, too, and cargo would take that library for this one.
 	rm -f $(WHEELS)/quorate-*.whl target/*/build/quorate-python/*/out/lib_native.so
 	trap 'rm -f python/LICENSE-THIRD-PARTY' EXIT; scripts/notices.py quorate-python >python/LICENSE-THIRD-PARTY; \
@@ -386,7 +381,7 @@ wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: targ
 
 .PHONY: dist
 dist: ## everything that a release has: archive, Debian package, image, charts, wheel, SBOM, checksums: target/dist
-	@scripts/tools.sh rust static notices dpkg namespaces network maturin sbom
+	@scripts/tools.sh cpython rust static notices dpkg namespaces network maturin sbom
 	@scripts/release-name.sh python >/dev/null
 	@image=$$(scripts/release-name.sh image); [ -z "$$image" ] || export RELEASED_QUORATE_IMAGE=$$image; \
 	    $(MAKE) --no-print-directory static wheel PROFILE='$(PROFILE)'
@@ -396,7 +391,7 @@ dist: ## everything that a release has: archive, Debian package, image, charts, 
 .PHONY: test-release
 test-release: PROFILE = dev
 test-release: ## the demo, `make install`, the files of `make dist`, and the packaged crates
-	@scripts/tools.sh root rust static notices dpkg namespaces network maturin sbom servers helm images systemd
+	@scripts/tools.sh root cpython rust static notices dpkg namespaces network maturin sbom servers helm images systemd
 	$(MAKE) --no-print-directory demo
 	rm -rf target/installed
 	$(MAKE) --no-print-directory install PROFILE='$(PROFILE)' DESTDIR=target/installed PREFIX=/usr
@@ -407,7 +402,7 @@ test-release: ## the demo, `make install`, the files of `make dist`, and the pac
 
 .PHONY: test-dist
 test-dist: ## install from target/dist into an empty root, and run a worker there (after `make dist`)
-	@scripts/tools.sh root namespaces servers helm network images systemd sbom
+	@scripts/tools.sh root cpython namespaces servers helm network images systemd sbom
 	scripts/test-dist.sh
 	scripts/test-image.sh target/dist/quorate-*-image-*.tar
 	scripts/test-compose.sh target/dist/quorate-*-image-*.tar
@@ -453,7 +448,7 @@ doc: ## the library's documentation, in target/doc
 .PHONY: tools
 tools: ## install what `.ci/run --all` needs, and only what is missing
 	@scripts/tools.sh rust static notices nextest chart servers scripting neighbours resources network browser newer spin \
-	    maturin python oldest newest images systemd nodes golang dpkg sbom mdbook nodejs jdk
+	    maturin python images systemd nodes golang dpkg sbom mdbook nodejs jdk
 	@printf 'all there\n'
 
 .PHONY: clean-cache

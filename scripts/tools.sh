@@ -42,9 +42,8 @@
 #   apiserver   etcd, and the API server of that Kubernetes                     (what the Go operator needs)
 #   golang      Go 1.27 or later                                                (what the Go modules need)
 #   maturin     maturin                                                         (what building the wheel needs)
+#   cpython     a python3 of the version in .python-version, or later           (what the wheel and the pinned packages need)
 #   python      mypy, ruff, pytest, and other people's packages                 (what the Python package needs)
-#   oldest      Python 3.9 with the tests' packages, if there is a micromamba   (what the Python package needs)
-#   newest      the same with the newest Python                                 (what the Python package needs)
 #   wrappers    single-beat, and Consul if there is a micromamba                (what the comparison needs)
 #   spin        the model checker Spin and a C compiler                         (what the model for Spin needs)
 set -euo pipefail
@@ -237,6 +236,17 @@ basics() {
     [ ${#missing[@]} -eq 0 ] || debian "${missing[@]}"
 }
 
+# Debian's own python3 is older. It is enough for `make demo`, `make test` and `make image`, which do not ask for this.
+cpython() {
+    local version
+    version=$(<.python-version)
+    python3 -c "import sys; sys.exit(sys.version_info < (${version/./, }))" 2>/dev/null ||
+        die "this needs Python $version or later as python3. Put one first in PATH, then run make again. With micromamba:
+    micromamba create --yes --prefix ~/python-$version --channel conda-forge python=$version pip && export PATH=~/python-$version/bin:\$PATH"
+    python3 -m pip --version >/dev/null 2>&1 || die "python3 has no pip: run 'python3 -m ensurepip', then run make again"
+}
+
+# Any version, for wheels that only contain a program.
 python_with_pip() {
     local python
     for python in python3 /usr/bin/python3; do
@@ -303,22 +313,20 @@ newer() {
 # Python packages whose hashes are pinned, into a directory of their own. The one that is only there as source is
 # built with the others on the path, so that pip fetches nothing that is not pinned.
 neighbours() {
-    local wanted=scripts/test-neighbours.txt target=$tools/python python scratch
+    local wanted=scripts/test-neighbours.txt target=$tools/python scratch
     if cmp -s "$wanted" "$target/installed.txt"; then return; fi
-    python=$(python_with_pip)
-    "$python" -c 'import sys; sys.exit(sys.version_info < (3, 10))' ||
-        die "$("$python" --version) is too old for redis-py: install Python 3.10 or later, then run make again"
+    cpython
     printf 'tools: fetching redis-py and redlock-py\n'
     scratch=$(mktemp -d)
     rm -rf "$target"
     grep -v '^redlock-py' "$wanted" >"$scratch/wheels.txt"
     grep '^redlock-py' "$wanted" >"$scratch/source.txt"
-    local pip=("$python" -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target "$target")
+    local pip=(python3 -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target "$target")
     export PIP_ROOT_USER_ACTION=ignore
     "${pip[@]}" --only-binary :all: --requirement "$scratch/wheels.txt"
     PYTHONPATH=$target "${pip[@]}" --no-build-isolation --use-pep517 --upgrade --requirement "$scratch/source.txt"
     rm -rf "$scratch"
-    PYTHONPATH=$target "$python" -c 'import redis, redlock' || die "redis-py or redlock-py does not load; its own words are above"
+    PYTHONPATH=$target python3 -c 'import redis, redlock' || die "redis-py or redlock-py does not load; its own words are above"
     cp "$wanted" "$target/installed.txt"
 }
 
@@ -490,21 +498,21 @@ apiserver() {
 
 # Python packages with pinned hashes, in a folder next to the Python that they are for, so that nobody has to find it again.
 pinned() { # list, what for
-    local wanted=scripts/$1.txt packages=$tools/$1 python
+    local wanted=scripts/$1.txt packages=$tools/$1
     if cmp --silent "$wanted" "$packages/installed.txt"; then
         return
     fi
-    python=$(python_with_pip)
+    cpython
     # What is installed differs with the version of Python.
-    cached "$1" "$("$python" --version; cat "$wanted")" install_pinned "$python" "$wanted" "$2"
-    ln -sf "$(command -v "$python")" "$packages/python"
+    cached "$1" "$(python3 --version; cat "$wanted")" install_pinned "$wanted" "$2"
+    ln -sf "$(type -P python3)" "$packages/python"
 }
 
-install_pinned() { # python, list, what for, folder
-    printf 'tools: installing %s\n' "$3"
-    "$1" -m pip install --quiet --disable-pip-version-check --root-user-action=ignore \
-        --require-hashes --only-binary :all: --target "$4" --requirement "$2"
-    cp "$2" "$4/installed.txt"
+install_pinned() { # list, what for, folder
+    printf 'tools: installing %s\n' "$2"
+    python3 -m pip install --quiet --disable-pip-version-check --root-user-action=ignore \
+        --require-hashes --only-binary :all: --target "$3" --requirement "$1"
+    cp "$1" "$3/installed.txt"
 }
 
 recording() { pinned recording 'what draws the recording'; }
@@ -516,29 +524,6 @@ maturin() { from_path maturin "$tools/maturin/bin/maturin" || pinned maturin mat
 python() {
     pinned python-tests 'what tests the Python package'
     have openssl || debian openssl
-}
-
-oldest() { other_python 3.9.23 python-39 scripts/python-39.txt; }
-
-newest() { other_python 3.15.1 python-newest scripts/python-tests.txt; }
-
-# Debian has one version of Python only. Without this one the tests say that they leave it out.
-other_python() { # version, name of the folder, list of packages
-    local version=$1 folder=$tools/$2 list=$3
-    if cmp --silent "$list" "$folder/packages/installed.txt" && [ "$("$folder/bin/python" --version)" = "Python $version" ]; then
-        return
-    fi
-    if have micromamba; then
-        cached "$2" "$version$(cat "$list")" fetch_python "$version" "$list"
-    else
-        printf 'tools: no micromamba, which would install Python %s: make test-python runs no tests on it\n' "${version%.*}" | not_tested
-    fi
-}
-
-fetch_python() { # version, list of packages, folder
-    printf 'tools: fetching Python %s\n' "$1"
-    micromamba create --always-copy --quiet --yes --prefix "$3" --channel conda-forge "python=$1" pip
-    install_pinned "$3/bin/python" "$2" "what runs the package's tests there" "$3/packages"
 }
 
 # Debian has no Consul. Without one the comparison says that it leaves out `consul lock`.
@@ -643,20 +628,20 @@ helm() {
 }
 
 chart() {
-    local installed=$tools/chart/installed.txt python
+    local installed=$tools/chart/installed.txt
     locked helm helm
     prometheus
     alertmanager
     cat scripts/chart/package-lock.json scripts/chart/kubernetes-validate.txt | cmp -s - "$installed" && return
+    cpython
     have npm || debian npm
     printf 'tools: fetching what checks the chart\n'
     cp scripts/chart/package.json scripts/chart/package-lock.json scripts/chart/.npmrc "$tools/chart/"
     (cd "$tools/chart" && npm ci --ignore-scripts --silent)
-    python=$(python_with_pip)
     rm -rf "$tools/chart/python"
-    "$python" -m pip install --quiet --disable-pip-version-check --root-user-action=ignore --require-hashes \
+    python3 -m pip install --quiet --disable-pip-version-check --root-user-action=ignore --require-hashes \
         --only-binary :all: --target "$tools/chart/python" --requirement scripts/chart/kubernetes-validate.txt
-    ln -sf "$(command -v "$python")" "$tools/chart/bin/python"
+    ln -sf "$(type -P python3)" "$tools/chart/bin/python"
     cat scripts/chart/package-lock.json scripts/chart/kubernetes-validate.txt >"$installed"
 }
 

@@ -15,4 +15,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with: {go-version: "1.27", cache: false}
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       - run: make advisories

@@ -47,6 +47,9 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       # What is built is tried in namespaces of its own, which Ubuntu refuses to users.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make dist

@@ -48,6 +48,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       - uses: mamba-org/setup-micromamba@v3
       - uses: actions/setup-go@v6
         with: {go-version: "1.27", cache: false}

@@ -85,7 +85,7 @@ spec:
             - {name: secrets, mountPath: /etc/quorate-secrets, readOnly: true}
       containers:
         - name: worker
-          image: docker.io/library/python:3.13-slim
+          image: docker.io/library/python:3.15-slim
           command: [python, /etc/reports/worker.py]
           env:
             - {name: QUORATE_ADDRESS, value: "127.0.0.1:9797"}
