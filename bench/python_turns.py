@@ -4,8 +4,6 @@ Starts its own servers, prints a table for each part, and fails if two held the 
 it with the defaults.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import multiprocessing

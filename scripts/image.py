@@ -133,7 +133,7 @@ def main():
         "rootfs": {"type": "layers", "diff_ids": [digest(data)]},
     }
     if made := os.environ.get("SOURCE_DATE_EPOCH"):
-        config["created"] = datetime.datetime.fromtimestamp(int(made), datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+        config["created"] = datetime.datetime.fromtimestamp(int(made), datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     with open(wanted.out + ".new", "wb") as file:
         file.write(image(wanted.name, config, data))
     os.replace(wanted.out + ".new", wanted.out)

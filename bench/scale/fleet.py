@@ -1,7 +1,5 @@
 """Singletons on one installation, each a process of `quorate exec`: all start, and then half of them roll out together."""
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections.abc import Callable

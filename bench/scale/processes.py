@@ -1,7 +1,5 @@
 """Voters and candidates on loopback, and their processor time."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import os

@@ -3,8 +3,6 @@
 Each pod has six hours of the series of a real candidate. The rule files take turns on the same data.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import functools

@@ -1,7 +1,5 @@
 """Thousands of elections in one process, next to an earlier program: idle, short of time, and when a second one joins."""
 
-from __future__ import annotations
-
 import argparse
 import time
 from contextlib import ExitStack

@@ -192,8 +192,8 @@ impl Service {
 /// Spawns a native thread that calls Python for each event in turn. A thread made by Python could be a
 /// greenlet, and would block all other greenlets.
 ///
-/// The thread stays attached to the interpreter: before Python 3.12, a child hangs if another thread attaches
-/// or detaches as its parent forks.
+/// The thread attaches to the interpreter only once, because attaching during its shutdown could crash the
+/// process.
 fn serve<T: Send + 'static>(
     name: &str,
     mut inbox: Receiver<T>,

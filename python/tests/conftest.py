@@ -1,8 +1,5 @@
 """Fixtures that run real Redis servers on loopback, and stop them after the tests."""
 
-from __future__ import annotations
-
-import asyncio
 import os
 import socket
 import subprocess
@@ -10,9 +7,8 @@ import sys
 import time
 import uuid
 from collections.abc import Callable, Iterator
-from contextlib import closing
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 import quorate
@@ -22,13 +18,12 @@ import redis
 WAIT_TIMEOUT = 30.0
 ROOT = Path(__file__).parents[2]
 
-Test = TypeVar("Test", bound=Callable[..., None])
 
 #: The first cells of the rows of docs/libraries/migrating.md that have a test.
 covered_rows: list[str] = []
 
 
-def covers_rows(*rows: str) -> Callable[[Test], Test]:
+def covers_rows[Test: Callable[..., None]](*rows: str) -> Callable[[Test], Test]:
     """Mark the table rows of docs/libraries/migrating.md that a test verifies, with the real package on each side."""
     covered_rows.extend(rows)
     return lambda test: test
@@ -158,15 +153,6 @@ def three_servers(new_servers: Callable[..., Servers]) -> Servers:
     return new_servers(3)
 
 
-@pytest.fixture
-def thread_event_loop() -> Iterator[None]:
-    """Set an event loop. Python 3.9 needs one to create an asyncio client, and `asyncio.run` unsets it."""
-    with closing(asyncio.new_event_loop()) as loop:
-        asyncio.set_event_loop(loop)
-        yield
-        asyncio.set_event_loop(None)
-
-
 @pytest.fixture(params=["one_server", "three_servers"])
 def voters(request: pytest.FixtureRequest) -> quorate.Voters:
     """Run the test once with one voter, and once with three."""
@@ -179,7 +165,7 @@ class Program(subprocess.Popen[str]):
 
     def __init__(self, code: str | Path, *arguments: str, **options: Any) -> None:
         program = [str(code)] if isinstance(code, Path) else ["-c", code]
-        # Since 3.12, Python itself warns of each fork in a process that has threads.
+        # Python itself warns of each fork in a process that has threads.
         command = [sys.executable, "-u", "-W", "ignore:This process (pid=:DeprecationWarning", *program, *arguments]
         super().__init__(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, **options)
 

@@ -1,13 +1,9 @@
 """Locks and elections with asyncio."""
 
-from __future__ import annotations
-
 import asyncio
-import contextlib
 import gc
 import logging
 import signal
-import sys
 import time
 from collections.abc import Callable
 
@@ -87,12 +83,11 @@ def test_cancelled_task_leaks_no_lock(voters: quorate.Voters, is_waiting: bool) 
 def test_asyncio_timeout_propagates_and_frees_lock(voters: quorate.Voters) -> None:
     async def main() -> None:
         async with voters.lock("timeout"):
-            with pytest.raises(asyncio.TimeoutError):
+            with pytest.raises(TimeoutError):
                 await asyncio.wait_for(asyncio.ensure_future(voters.lock("timeout")), 0.1)
-        if sys.version_info >= (3, 11):
-            with pytest.raises(asyncio.TimeoutError):
-                async with asyncio.timeout(0.1), voters.lock("timeout"):
-                    await asyncio.sleep(60)
+        with pytest.raises(TimeoutError):
+            async with asyncio.timeout(0.1), voters.lock("timeout"):
+                await asyncio.sleep(60)
         await (await voters.lock("timeout", wait=1)).release()
 
     asyncio.run(main())
@@ -114,35 +109,12 @@ def test_task_is_cancelled_before_lease_expires(new_servers: Callable[..., Serve
                     remaining = lease.remaining()
         assert remaining > 0.2
         task = asyncio.current_task()
-        if sys.version_info >= (3, 11):
-            assert task is not None and task.cancelling() == 0
+        assert task is not None and task.cancelling() == 0
         await asyncio.sleep(0)
 
     asyncio.run(main())
 
 
-@pytest.mark.skipif(sys.version_info >= (3, 12), reason="asyncio drops no cancellation")
-def test_swallowed_cancellation_is_repeated(new_servers: Callable[..., Servers]) -> None:
-    servers = new_servers(1)
-
-    async def main() -> float:
-        remaining = 0.0
-        with pytest.raises(quorate.LeaseLostError):
-            async with servers.voters().lock("ignored", ttl=8) as lease:
-                servers[0].process.send_signal(signal.SIGSTOP)
-                # Swallow the cancellation, as `asyncio.wait_for` does if its work has just finished.
-                with contextlib.suppress(asyncio.CancelledError):
-                    await asyncio.sleep(60)
-                try:
-                    await asyncio.sleep(60)
-                finally:
-                    remaining = lease.remaining()
-        return remaining
-
-    assert asyncio.run(main()) > 0, "in time"
-
-
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="asyncio does not count who cancels")
 def test_external_cancellation_during_cleanup_propagates(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(1)
 

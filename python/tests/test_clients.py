@@ -1,7 +1,5 @@
 """`Voters` created from redis-py, valkey-py and Django objects. Each lock is checked on the real server."""
 
-from __future__ import annotations
-
 import inspect
 import pickle
 import ssl
@@ -29,8 +27,6 @@ from django_redis import get_redis_connection  # type: ignore[import-untyped]
 PASSWORD, ENCODED = "s3cret /?#@:&+%ä", "s3cret%20%2F%3F%23%40%3A%26%2B%25%C3%A4"
 LOGIN: dict[str, Any] = {"username": "shop", "password": PASSWORD, "db": 3}
 BUILT_IN, DJANGO_REDIS = "django.core.cache.backends.redis.RedisCache", "django_redis.cache.RedisCache"
-
-pytestmark = pytest.mark.usefixtures("thread_event_loop")
 
 if not settings.configured:
     settings.configure()

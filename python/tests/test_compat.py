@@ -1,7 +1,5 @@
 """The documented behaviour of redlock-py, tested against both redlock-py and `quorate.compat`."""
 
-from __future__ import annotations
-
 import inspect
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Deadlock detection rejects waits that could never end, and allows all others."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import contextvars

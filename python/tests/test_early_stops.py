@@ -1,7 +1,5 @@
 """A warning is logged when work must stop early."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import signal

@@ -1,7 +1,5 @@
 """Elections with the blocking API."""
 
-from __future__ import annotations
-
 import signal
 import threading
 import time

@@ -1,7 +1,5 @@
 """`former_voters`: a program with both lists, on real servers."""
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Callable
 

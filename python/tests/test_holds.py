@@ -1,7 +1,5 @@
 """`hold_in_background`: the caller goes on, and the name stays locked."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import time

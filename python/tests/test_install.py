@@ -1,7 +1,5 @@
 """Installs the package into an empty environment in each supported way, and runs a smoke test."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Decorators, holders, limits, several names and other kinds of names: the same on Redis and in memory."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import enum
@@ -169,7 +167,7 @@ def test_lock_all_acquires_all_or_none(voters: quorate.Voters) -> None:
 
 
 def test_name_types_normalize_to_same_lock(voters: quorate.Voters) -> None:
-    class Kind(str, enum.Enum):
+    class Kind(str, enum.Enum):  # noqa: UP042 - unlike a StrEnum, its `str()` is not its value
         ORDERS = "kind orders"
 
     known = uuid.UUID(int=5)

@@ -1,7 +1,5 @@
 """Locks with the blocking API."""
 
-from __future__ import annotations
-
 import logging
 import pickle
 import signal
@@ -154,7 +152,7 @@ def test_lease_can_be_entered_only_once(voters: quorate.Voters) -> None:
 def test_block_can_exit_in_another_thread(voters: quorate.Voters) -> None:
     lock = voters.lock("moved")
 
-    def hold() -> Generator[quorate.Lease, None, None]:
+    def hold() -> Generator[quorate.Lease]:
         with lock as lease:
             yield lease
 

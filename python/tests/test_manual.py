@@ -1,7 +1,5 @@
 """Runs the examples of docs/libraries and python/README.md on a fresh server. Only the addresses are replaced."""
 
-from __future__ import annotations
-
 import doctest
 import json
 import os

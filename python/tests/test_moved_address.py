@@ -1,7 +1,5 @@
 """The address of the only voter moves to another server, while open connections stay with the old one."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 import threading

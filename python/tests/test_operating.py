@@ -1,7 +1,5 @@
 """Switchover, priority, pause, history and metrics of a Python candidate."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """docs/libraries/migrating.md: its programs, and the rows of its tables, with the packages that it names."""
 
-from __future__ import annotations
-
 import asyncio
 import importlib.util
 import re

@@ -1,7 +1,5 @@
 """Admission control: a burst of lock requests only slows the program down."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import pickle

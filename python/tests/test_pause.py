@@ -1,7 +1,5 @@
 """`quorate pause` and `quorate resume`, for each way of taking part in an election."""
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 from collections.abc import Callable, Iterator

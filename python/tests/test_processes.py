@@ -1,7 +1,5 @@
 """Pauses, signals, forks and ends of processes."""
 
-from __future__ import annotations
-
 import signal
 import socket
 import subprocess
@@ -250,7 +248,7 @@ print(os.waitstatus_to_exitcode(os.wait()[1]))
 
 
 def test_callback_threads_stay_attached_to_interpreter(start: Callable[..., Program]) -> None:
-    # Before Python 3.12, the child of a fork hangs if a thread attaches or detaches just then.
+    # A thread that attached again during the shutdown could crash the process.
     program = start("""
 import logging
 of_thread, counts = threading.local(), []

@@ -1,7 +1,5 @@
 """The programs of examples/, with the real packages."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

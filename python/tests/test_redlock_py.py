@@ -1,7 +1,5 @@
 """The rows of docs/libraries/migrating.md about redlock-py: what `quorate.compat` does differently."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Sentinel and Redis Cluster clients and URLs, against real servers that require passwords and certificates."""
 
-from __future__ import annotations
-
 import asyncio
 import pickle
 import uuid
@@ -24,8 +22,6 @@ from django.conf import settings  # type: ignore[import-untyped]
 PASSWORD, SENTINEL_PASSWORD = "s3cret/?#@:&+%,", "0ther/?#@:&+%,"
 HOST = "127.0.0.1"
 SENTINELS: list[Any] = [redis.Sentinel, redis.asyncio.Sentinel, valkey.Sentinel, valkey.asyncio.Sentinel]
-
-pytestmark = pytest.mark.usefixtures("thread_event_loop")
 
 if not settings.configured:
     settings.configure()

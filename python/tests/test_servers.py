@@ -1,7 +1,5 @@
 """The package in the real gevent, eventlet and uWSGI."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

@@ -1,7 +1,5 @@
 """Sets of elections, for threads and for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable, Iterator

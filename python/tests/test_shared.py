@@ -1,7 +1,5 @@
 """Shared lock objects: each block releases its own lease, and an interruption leaks no lock."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools
@@ -53,13 +51,6 @@ class Wrapper:
 def by_statement(lock: quorate.Lock) -> Iterator[quorate.Lease]:
     with lock as lease:
         yield lease
-
-
-def by_long_statement(lock: quorate.Lock) -> Iterator[quorate.Lease]:
-    """Before Python 3.11, the instruction that starts a long block has an EXTENDED_ARG prefix."""
-    names: dict[str, Any] = {}
-    exec("def long(lock):\n with lock as lease:\n" + "  slot = lease.slot\n" * 200 + "  yield lease", names)
-    yield from names["long"](lock)
 
 
 def by_wrapper(lock: quorate.Lock) -> Iterator[quorate.Lease]:
@@ -128,7 +119,6 @@ def by_push(lock: quorate.Lock) -> Iterator[quorate.Lease]:
     "request_",
     [
         by_statement,
-        by_long_statement,
         by_wrapper,
         by_context_manager,
         by_exit_stack,
@@ -278,7 +268,7 @@ def test_ambiguous_cross_thread_exits_defer_release(
 
 def test_manual_exit_releases_slot_of_same_thread(lock: quorate.Lock, threads: list[ThreadPoolExecutor]) -> None:
     leases = [thread.submit(lambda: lock.__enter__()).result() for thread in threads[:2]]
-    for thread, expected in zip(threads, ([False, True], [False, False])):
+    for thread, expected in zip(threads, ([False, True], [False, False]), strict=False):
         thread.submit(lambda: lock.__exit__(None, None, None)).result()
         assert list(map(bool, leases)) == expected
 

@@ -1,7 +1,5 @@
 """Short-lived processes: their first lock, crashed holders, and the errors and logs that they get."""
 
-from __future__ import annotations
-
 import json
 import logging
 import time

@@ -1,7 +1,5 @@
 """A timer in the work's own thread stops the work, even if the renewal thread gets no CPU time."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 

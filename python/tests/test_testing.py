@@ -1,7 +1,5 @@
 """Voters in memory. test_lock_forms.py runs on them, too."""
 
-from __future__ import annotations
-
 import asyncio
 import pickle
 import time

@@ -1,7 +1,5 @@
 """Blocking work in a thread keeps the lease of its task."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import threading

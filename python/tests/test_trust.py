@@ -1,7 +1,5 @@
 """`trust_servers`, on a real server without `INFO`."""
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A dropped lease stays held, because its work may still be running."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import signal

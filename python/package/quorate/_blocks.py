@@ -12,8 +12,6 @@ No mutex guards the lists, because a forked child could inherit it locked. A thr
 by removing it from its list.
 """
 
-from __future__ import annotations
-
 import dis
 import functools
 import sys
@@ -28,10 +26,10 @@ EXIT_STACK_METHODS = frozenset({"enter_context", "enter_async_context"})
 #: Methods that enter or leave a block for their caller.
 _ENTER_METHODS = frozenset({"__enter__", "__aenter__"})
 _EXIT_METHODS = frozenset({"__exit__", "__aexit__"})
-#: The opcodes that start a `with` statement in any Python version, and those that lead up to its `__enter__` call.
-_WITH_OPCODES = frozenset({"SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL"})
-_OPERANDS = frozenset({"LOAD_CONST", "LOAD_COMMON_CONSTANT", "PUSH_NULL"})
-_CALL_OPCODES = _OPERANDS | {"CALL", "GET_AWAITABLE", "SEND", "YIELD_FROM", "YIELD_VALUE", "RESUME"}
+#: The opcodes that lead from the `LOAD_SPECIAL` of a `with` statement up to its `__enter__` call.
+_CALL_OPCODES = frozenset(
+    {"CALL", "GET_AWAITABLE", "PUSH_NULL", "LOAD_COMMON_CONSTANT", "SEND", "YIELD_VALUE", "RESUME"}
+)
 
 
 class Owner(NamedTuple):
@@ -151,18 +149,13 @@ def _is_with_statement(code: CodeType, offset: int) -> bool:
     """Return whether this offset is the start of a `with` statement. Only then does the frame outlive the block."""
     is_entering = False
     for instruction in dis.get_instructions(code):
-        # Before Python 3.11 the offset of an instruction is that of its prefix.
-        if instruction.opname == "EXTENDED_ARG":
-            offset += 2 * (instruction.offset == offset)
-        elif instruction.offset <= offset:
-            is_entering = instruction.opname in _WITH_OPCODES or (is_entering and instruction.opname in _CALL_OPCODES)
-        else:
+        if instruction.offset > offset:
             break
+        is_entering = instruction.opname == "LOAD_SPECIAL" or (is_entering and instruction.opname in _CALL_OPCODES)
     return is_entering
 
 
 def _call_site(caller: FrameType | None) -> tuple[CodeType, int] | None:
-    """Identify a call site by its line, because its offset varies as Python specializes the bytecode."""
     return None if caller is None else (caller.f_code, caller.f_lineno)
 
 

@@ -6,8 +6,6 @@ and no client is kept. Options go into the URL, whose parser accepts or rejects 
 password.
 """
 
-from __future__ import annotations
-
 import inspect
 import os
 import re
@@ -108,7 +106,7 @@ def _cache(entry: Mapping[str, Any]) -> object:
     module, _, name = str(entry["BACKEND"]).rpartition(".")
     try:
         backend = getattr(import_module(module), name)
-    except (ImportError, AttributeError, ValueError):
+    except ImportError, AttributeError, ValueError:
         raise SettingError("the BACKEND of the cache cannot be imported: correct it, or install its package") from None
     return backend(entry.get("LOCATION", ""), {key: entry[key] for key in entry.keys() - {"BACKEND", "LOCATION"}})
 

@@ -33,10 +33,8 @@ if TYPE_CHECKING:
 #: Functions that enter a block for their caller, and return while the block is open.
 _ENTER_METHODS = frozenset({"_enter_block", "__enter__", "__aenter__"})
 _GENERATORS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
-#: How many bytes a call's offset may shift when Python specializes the bytecode.
-_CALL_OFFSET_TOLERANCE = 4
 #: The instructions between a call and an `await` of its result, or of a call that takes it as an argument.
-_ARGUMENT_OPCODES = ("LOAD_", "PRECALL", "CALL", "KW_NAMES", "PUSH_NULL", "EXTENDED_ARG")
+_ARGUMENT_OPCODES = ("LOAD_", "CALL", "PUSH_NULL", "EXTENDED_ARG")
 #: Functions that take an awaitable. Other functions may take a lease as an ordinary argument.
 _AWAITABLE_WRAPPERS = frozenset({"wait_for", "shield", "gather", "create_task", "ensure_future"})
 #: How many unused names a thread may track before it prunes them.
@@ -111,7 +109,7 @@ class _Hold:
             for site in self.call_sites:
                 if frame.f_code is not site.code:
                     continue
-                if abs(frame.f_lasti - site.instruction) <= _CALL_OFFSET_TOLERANCE:
+                if frame.f_lasti == site.instruction:
                     # The same call site runs again, so it is a loop that enters blocks on behalf of other code.
                     is_reentered = True
                 elif id(frame) == site.frame:
@@ -213,10 +211,8 @@ def is_awaited(caller: FrameType) -> bool:
 @functools.lru_cache(maxsize=256)
 def _is_awaited_at(code: CodeType, call: int) -> bool:
     is_argument = False
-    # Python 3.11 may make a call at the instruction before it.
     later = [instruction.opname for instruction in dis.get_instructions(code) if instruction.offset > call]
-    is_at_precall = dis.opname[code.co_code[call]] == "PRECALL"
-    for name in later[is_at_precall:]:
+    for name in later:
         if not name.startswith(_ARGUMENT_OPCODES):
             return name == "GET_AWAITABLE" and not (is_argument and _AWAITABLE_WRAPPERS.isdisjoint(code.co_names))
         is_argument |= name.startswith("CALL")

@@ -9,7 +9,7 @@ import re
 import string
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from ._lease import AsyncLease, Lease
 from ._names import Name, normalize_name, normalize_names
@@ -18,7 +18,6 @@ from .errors import NotHeldError, SettingError
 if TYPE_CHECKING:
     from ._lock import Lock
 
-Function = TypeVar("Function", bound=Callable[..., Any])
 #: A function that computes lock names from the arguments of a call.
 NameFunction = Callable[..., Iterable[Name]]
 
@@ -46,7 +45,7 @@ def current_lease() -> Lease | AsyncLease:
         ) from None
 
 
-def decorate(
+def decorate[Function: Callable[..., Any]](
     function: Function, names: tuple[str, ...] | NameFunction, make_lock: Callable[[list[str]], Lock]
 ) -> Function:
     """Wrap `function` in a lock. `names` holds name templates, or is a function that computes the names."""

@@ -58,14 +58,14 @@ def _warn_of_leaderships(daemons: list[str]) -> None:
 
 
 def _wait_for_holds() -> None:
-    # The fatal exception is in `last_value` once Python has printed it, and in `exc_info` under `multiprocessing`.
-    is_interrupted = isinstance(sys.exc_info()[1] or getattr(sys, "last_value", None), KeyboardInterrupt)
+    # The fatal exception is in `last_exc` once Python has printed it, and in `exception()` under `multiprocessing`.
+    is_interrupted = isinstance(sys.exception() or getattr(sys, "last_exc", None), KeyboardInterrupt)
     if is_interrupted or (holds := _native.wait_for_holds()) is None:
         return
     try:
         LOGGER.info("the program ends once hold_at_least of its locks has passed")
         holds.wait(True)
-    except (KeyboardInterrupt, SystemExit):
+    except KeyboardInterrupt, SystemExit:
         LOGGER.warning("the program ends before hold_at_least has passed: its locks expire within their ttl")
 
 

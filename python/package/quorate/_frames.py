@@ -1,7 +1,5 @@
 """Finds the generator or coroutine on whose behalf a function is called."""
 
-from __future__ import annotations
-
 import dis
 import inspect
 from types import CodeType, FrameType

@@ -19,7 +19,6 @@ from ._waiting import (
     LOGGER,
     CompletionWatch,
     Duration,
-    T,
     await_result,
     block_on,
     current_task_or_none,
@@ -28,14 +27,7 @@ from ._waiting import (
 from .errors import ForkedError, LeaseLostError, NotHeldError, SettingError
 
 if TYPE_CHECKING:
-    from typing_extensions import ParamSpec
-
     from ._native import Pending
-
-    P = ParamSpec("P")
-
-#: The maximum number of times a task is cancelled, and the minimum interval in seconds.
-_MAX_CANCELS, _MIN_CANCEL_INTERVAL = 100, 0.01
 
 _STOP_REASONS = {
     "lapsed": "the lease was not renewed in time; check the voters, and whether this process was stopped",
@@ -58,7 +50,7 @@ class _Terms(Mapping[Name, int]):
     def __getitem__(self, name: Name) -> int:
         try:
             return self._terms[normalize_name(name)]
-        except (KeyError, SettingError):
+        except KeyError, SettingError:
             raise KeyError(name) from None
 
     def __iter__(self) -> Iterator[str]:
@@ -277,14 +269,14 @@ class AsyncLease(_AnyLease):
     """
 
     _task: asyncio.Task[object] | None = None
-    _own_cancels = 0
+    _has_cancelled = False
     _prior_cancels = 0
 
     def __init__(self, native: _native.Lease, request: _deadlocks.LeaseRequest, is_lock: bool = False) -> None:
         super().__init__(native, request, is_lock)
         self._threads = ThreadCalls()
 
-    async def to_thread(self, function: Callable[P, T], /, *arguments: P.args, **named: P.kwargs) -> T:
+    async def to_thread[**P, T](self, function: Callable[P, T], /, *arguments: P.args, **named: P.kwargs) -> T:
         """Run `function` like `asyncio.to_thread`, and do not release the lease until it returns.
 
         If the task is cancelled, a function that has not started is skipped, and a running function
@@ -359,7 +351,7 @@ class AsyncLease(_AnyLease):
         """Return the lease, and cancel the current task if the work must stop during the block."""
         self._begin_block()
         self._task = task = asyncio.current_task()
-        if sys.version_info >= (3, 11) and task is not None:
+        if task is not None:
             self._prior_cancels = task.cancelling()
         # The native module keeps the callback. A strong reference would keep the lease held if the event loop ended
         # inside the block.
@@ -378,12 +370,8 @@ class AsyncLease(_AnyLease):
         if self._task is None or self._task.done() or not self._native.is_unreleased():
             return
         self._warn_of_stop()
-        self._own_cancels += 1
+        self._has_cancelled = True
         self._task.cancel()
-        # Before Python 3.12, `asyncio.wait_for` can swallow a cancellation, so cancel again later. A task that is
-        # already cleaning up gets 90% of the remaining time.
-        if sys.version_info < (3, 12) and self._own_cancels < _MAX_CANCELS:
-            asyncio.get_running_loop().call_later(max(self.remaining() * 0.9, _MIN_CANCEL_INTERVAL), self._cancel)
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
@@ -391,12 +379,10 @@ class AsyncLease(_AnyLease):
         """Release the lease. Raise `LeaseLostError` if it is a lock that was lost."""
         task, self._task = self._task, None
         self._watch.cancel()
-        is_own_cancel = self._own_cancels > 0 and kind is asyncio.CancelledError
-        # Since Python 3.11, cancellations are counted. If other code also cancelled the task, propagate the error.
-        if sys.version_info >= (3, 11) and task is not None:
-            for _ in range(self._own_cancels):
-                task.uncancel()
-            is_own_cancel = is_own_cancel and task.cancelling() <= self._prior_cancels
+        is_own_cancel = self._has_cancelled and kind is asyncio.CancelledError
+        # If other code also cancelled the task, propagate the error.
+        if self._has_cancelled and task is not None and task.uncancel() > self._prior_cancels:
+            is_own_cancel = False
         is_lost = await self._leave(error)
         if self._is_lock and (is_own_cancel or (is_lost and kind is None)):
             raise LeaseLostError(self.name, self._native.term) from error

@@ -1,7 +1,5 @@
 """Distributed locks, for short exclusive work."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable, Generator, Hashable
@@ -11,9 +9,9 @@ from typing import Any, NamedTuple, NoReturn
 from . import _admission, _deadlocks, _ending, _native
 from ._acquired import AcquiredLeases
 from ._blocks import Block, Blocks, new_block
-from ._decorator import Function, NameFunction, decorate
+from ._decorator import NameFunction, decorate
 from ._lease import AWAIT_ACQUIRE_MESSAGE, AsyncLease, Lease
-from ._waiting import T, await_result, block_on
+from ._waiting import await_result, block_on
 from .errors import SettingError
 
 
@@ -72,7 +70,7 @@ class Lock(_native.LockBlock):
         """Raise `TypeError`, because `if lock:` would otherwise do the work without the lock."""
         raise TypeError("a lock has no truth value: use `with`, or check the lease that acquire() returns")
 
-    def __call__(self, function: Function) -> Function:
+    def __call__[Function: Callable[..., Any]](self, function: Function) -> Function:
         """Decorate a function or coroutine function, so that each call holds the lock.
 
         Inside the function, `current_lease()` returns the lease. The lock's name is a format string
@@ -168,7 +166,7 @@ class Lock(_native.LockBlock):
         found = [await await_result(query) for query in self._query_each(self._voters.holders)]
         return [Holder(*fields) for holders in found for fields in holders]
 
-    def _query_each(self, start_query: Callable[[str, _native.LockSettings], T]) -> list[T]:
+    def _query_each[T](self, start_query: Callable[[str, _native.LockSettings], T]) -> list[T]:
         """Start one query for each name, concurrently."""
         return [start_query(name, self._settings) for name in self._request().names]
 

@@ -1,18 +1,15 @@
 """Converts the accepted types of lock and election names to the text that the voters store."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterable
-from typing import Union
 from uuid import UUID
 
 from ._waiting import require_strings
 from .errors import SettingError
 
 #: The name of a lock or an election. 42, "42" and b"42" are the same name.
-Name = Union[str, int, UUID, bytes]
+Name = str | int | UUID | bytes
 
 #: `str.isprintable` varies between Python versions, but all programs must convert a name to the same text.
 _NEEDS_HEX = re.compile(r"[\x00-\x1f\x7f-\x9f]|^ | $")

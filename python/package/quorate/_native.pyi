@@ -3,11 +3,9 @@
 from collections.abc import Callable
 from os import PathLike
 from types import TracebackType
-from typing import ClassVar, Generic, TypedDict, TypeVar
+from typing import ClassVar, Self, TypedDict
 
 from ._lease import Lease as _Lease
-
-T = TypeVar("T")
 
 VERSION: str
 
@@ -54,12 +52,12 @@ class LockBlock:
     ) -> None: ...
 
 class CandidateBlock:
-    def __enter__(self: T) -> T: ...
+    def __enter__(self) -> Self: ...
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None: ...
 
-class Pending(Generic[T]):
+class Pending[T]:
     def wait(self, is_main_thread: bool) -> T: ...
     def then(self, callback: Callable[[], object]) -> None: ...
     def check_deadline(self) -> float | None: ...

@@ -1,14 +1,10 @@
 """Runs the calls of `AsyncLease.to_thread`. Python cannot stop a thread, so the lease must outlast them."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 from collections.abc import Callable
 from concurrent.futures import Future
 from typing import Any
-
-from ._waiting import T
 
 
 class ThreadCalls:
@@ -21,7 +17,7 @@ class ThreadCalls:
     def running(self) -> list[Future[None]]:
         return [call for call in self._calls if not call.done()]
 
-    async def run(self, function: Callable[[], T]) -> T:
+    async def run[T](self, function: Callable[[], T]) -> T:
         """Call `function` in the default executor. Once it has started, the first cancellation waits for it."""
         call: Future[None] = Future()
         context = contextvars.copy_context()

@@ -1,11 +1,9 @@
 """`Voters`, the entry point that creates locks and elections."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable
 from functools import partial
 from os import PathLike
-from typing import Any, Literal, Union
+from typing import Any, Literal
 
 from . import _native
 from ._clients import former_urls_by_name, urls_by_name
@@ -19,7 +17,7 @@ from ._observing import Metrics
 from ._waiting import Duration, milliseconds, optional_milliseconds, require_optional_strings, require_strings
 from .errors import SettingError
 
-Path = Union[str, "PathLike[str]"]
+Path = str | PathLike[str]
 
 
 class Voters:

@@ -9,7 +9,7 @@ import os
 import threading
 from collections.abc import Callable
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, TypeVar, Union
+from typing import TYPE_CHECKING, Any
 
 from . import _green, _native
 from .errors import SettingError
@@ -17,10 +17,9 @@ from .errors import SettingError
 if TYPE_CHECKING:
     from ._native import Pending
 
-T = TypeVar("T")
 
 #: Seconds, or a `timedelta`.
-Duration = Union[float, timedelta]
+Duration = float | timedelta
 
 LOGGER = logging.getLogger("quorate")
 #: Ten years. A longer duration is a mistake, or is meant as "no limit".
@@ -58,7 +57,7 @@ def require_optional_strings(**settings: object) -> None:
     require_strings(**{setting: given for setting, given in settings.items() if given is not None})
 
 
-def block_on(pending: Pending[T]) -> T:
+def block_on[T](pending: Pending[T]) -> T:
     """Block this thread or greenlet until the operation ends, and return its result."""
     try:
         if (wait := _green.cooperative_waiter()) is not None and not _native.is_closed():
@@ -70,7 +69,7 @@ def block_on(pending: Pending[T]) -> T:
         pending.cancel()
 
 
-async def await_result(pending: Pending[T]) -> T:
+async def await_result[T](pending: Pending[T]) -> T:
     """Await the operation's result. Cancelling the task cancels the operation."""
     ended = asyncio.Event()
     watch = CompletionWatch(pending, ended.set)

@@ -4,8 +4,6 @@ Change `from redlock import Redlock` to `from quorate.compat import Redlock`.
 docs/libraries/migrating.md lists the differences.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Mapping
@@ -108,7 +106,7 @@ class Redlock:
         name = unquote(shared.group(1)) if shared else text
         try:
             lease = self._acquire(name, ttl / 1000)
-        except (VotersStartedError, OverloadedError):
+        except VotersStartedError, OverloadedError:
             # Returning False would imply that another process does the work.
             raise
         except NotAcquiredError as error:

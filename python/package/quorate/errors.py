@@ -1,7 +1,5 @@
 """The exceptions of this package. Each message suggests a remedy."""
 
-from __future__ import annotations
-
 import math
 
 

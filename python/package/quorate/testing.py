@@ -9,8 +9,6 @@ Traceback (most recent call last):
 quorate.errors.LeaseLostError: the lock 'invoice-42' (term 1) was lost before the work had ended: ...
 """
 
-from __future__ import annotations
-
 import uuid
 from typing import Literal, NoReturn, cast
 

@@ -8,7 +8,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .._waiting import LOGGER
 from ..errors import NotHeldError, QuorateError
@@ -16,7 +16,6 @@ from ..errors import NotHeldError, QuorateError
 if TYPE_CHECKING:
     from .._native import LeaderFields
 
-T = TypeVar("T")
 
 #: What an attempt returns while its operation has to wait.
 NOT_YET: Any = object()
@@ -76,7 +75,7 @@ class State:
         timer.start()
         return timer
 
-    def done(self, result: T) -> Pending[T]:
+    def done[T](self, result: T) -> Pending[T]:
         return Pending(self, lambda: result)
 
     def lose(self, name: str, slot: int | None, reason: str) -> None:
@@ -90,7 +89,7 @@ class State:
                 lease.end(reason)
 
 
-class Pending(Generic[T]):
+class Pending[T]:
     """A pending operation.
 
     `attempt` returns the result or `NOT_YET`. After `limit` milliseconds, `on_timeout` returns the
