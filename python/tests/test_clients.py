@@ -233,6 +233,7 @@ def test_every_option_of_redis_py_and_valkey_py_is_known() -> None:
         others = """
             cache cache_allow_list cache_config cache_deny_list client_cache connection_pool driver_info host port
             event_dispatcher maint_notifications_config oss_cluster_maint_notifications_handler unix_socket_path
+            metadata_resolver
         """
         for option in inspect.signature(library.Redis).parameters.keys() - others.split():
             quorate.Voters(f"rediss://redis-a?{option}=")

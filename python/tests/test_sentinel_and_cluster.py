@@ -166,6 +166,7 @@ def test_cluster_voter_uses_only_startup_nodes(group: Group) -> None:
 
     assert voter_nodes(observer) == f"{HOST}:{group[0].port}"
     assert voter_nodes(f"rediss+cluster://:{encoded}@{','.join(addresses)}?{group.query}")
+    runner = asyncio.Runner()
     for library in (redis, redis.asyncio):
         nodes = [library.cluster.ClusterNode(HOST, node.tls_port) for node in group]
         # Load balancing makes the asyncio client install its own redis_connect_func too.
@@ -173,9 +174,10 @@ def test_cluster_voter_uses_only_startup_nodes(group: Group) -> None:
         every = library.RedisCluster(startup_nodes=nodes[::-1], load_balancing_strategy=spread, **login)
         single = library.RedisCluster.from_url(f"rediss://:{encoded}@{addresses[0]}?{group.query}")
         if library is redis.asyncio:
-            asyncio.get_event_loop().run_until_complete(single.initialize())
+            runner.run(single.initialize())
         assert len(single.get_nodes()) == 3
         assert (voter_nodes(every), voter_nodes(single)) == (",".join(addresses), addresses[0])
         if library is redis.asyncio:
-            asyncio.get_event_loop().run_until_complete(single.aclose())
+            runner.run(single.aclose())
+    runner.close()
     assert quorate.compat.Redlock([observer]).lock("by redlock", 3000)

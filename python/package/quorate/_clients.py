@@ -25,9 +25,10 @@ _ARGUMENTS = frozenset(
     """
     cache cache_config charset client_name connection_pool credential_provider db decode_responses driver_info encoding
     encoding_errors errors event_dispatcher health_check_interval host legacy_responses lib_name lib_version
-    maint_notifications_config max_connections oss_cluster_maint_notifications_handler password path port protocol
-    redis_connect_func retry retry_on_error retry_on_timeout single_connection_client socket_connect_timeout
-    socket_keepalive socket_keepalive_options socket_read_size socket_timeout ssl unix_socket_path username
+    maint_notifications_config max_connections metadata_resolver oss_cluster_maint_notifications_handler password path
+    port protocol redis_connect_func retry retry_on_error retry_on_timeout single_connection_client
+    socket_connect_timeout socket_keepalive socket_keepalive_options socket_read_size socket_timeout ssl
+    unix_socket_path username
     """.split()  # noqa: SIM905
 )
 #: The authentication options that are copied to the URL, in addition to the `ssl_` options.

@@ -1,5 +1,7 @@
 """Distributed locks, for short exclusive work."""
 
+from __future__ import annotations
+
 import asyncio
 import sys
 from collections.abc import Callable, Generator, Hashable

@@ -1,5 +1,7 @@
 """`Voters`, the entry point that creates locks and elections."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Hashable, Iterable
 from functools import partial
 from os import PathLike
