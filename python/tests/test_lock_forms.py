@@ -27,6 +27,18 @@ def voters(request: pytest.FixtureRequest) -> quorate.Voters:
     return servers.voters()
 
 
+def test_decorator_does_not_evaluate_annotations() -> None:
+    class Invoice:
+        number = 7
+
+        # `Invoice` is not defined yet, like a name that is imported only for type checkers.
+        @quorate.testing.Voters().lock("invoice-{other.number}")
+        def merge(self, other: Invoice) -> str:
+            return quorate.current_lease().name
+
+    assert Invoice().merge(Invoice()) == "invoice-7"
+
+
 def test_decorator_formats_lock_name_from_arguments(voters: quorate.Voters) -> None:
     @voters.lock("{tenant}/invoice-{invoice.id:03}{{x}}", wait=0)
     def pay(invoice: SimpleNamespace, tenant: bytes = b"acme") -> tuple[str, int]:

@@ -9,6 +9,7 @@ password.
 import inspect
 import os
 import re
+from annotationlib import Format
 from collections.abc import Iterable, Mapping
 from enum import Enum
 from importlib import import_module
@@ -218,7 +219,8 @@ def _url_of_cluster(client: Any) -> str:
 def _checks_hostname_by_default(connection: object) -> bool:
     """Return the default of `ssl_check_hostname`, which is False in valkey-py and before redis-py 6."""
     for kind in getattr(connection, "__mro__", ()):
-        if option := inspect.signature(kind.__init__).parameters.get("ssl_check_hostname"):
+        signature = inspect.signature(kind.__init__, annotation_format=Format.STRING)
+        if option := signature.parameters.get("ssl_check_hostname"):
             return bool(option.default)
     return True
 

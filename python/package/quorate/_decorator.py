@@ -7,6 +7,7 @@ import functools
 import inspect
 import re
 import string
+from annotationlib import Format
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, cast
@@ -117,7 +118,8 @@ class _Templates(string.Formatter):
             raise SettingError(
                 f"the name of the lock of {_function_name(function)} is not a template ({error}): {remedy}"
             ) from None
-        self._signature = inspect.signature(function) if fields else None
+        # By default, `signature` evaluates the annotations, which may name something that is not defined.
+        self._signature = inspect.signature(function, annotation_format=Format.STRING) if fields else None
         parameters = self._signature.parameters if self._signature else {}
         for field in fields:
             if re.split(r"[.\[]", field)[0] not in parameters:
