@@ -150,7 +150,7 @@ def test_forked_child_cannot_use_parent_set(
 import os, sys, warnings, quorate
 warnings.simplefilter("ignore")
 metrics = quorate.Metrics()
-with quorate.Voters(sys.argv[1]).elections(["a"], ttl=3, key_prefix=sys.argv[2], metrics=metrics) as elections:
+with quorate.Voters(sys.argv[1]).elections(["a"], ttl=60, key_prefix=sys.argv[2], metrics=metrics) as elections:
     with next(elections) as leadership:
         if os.fork() == 0:
             try:
