@@ -87,7 +87,8 @@ class Server:
         assert self.process.poll() is None, "the server has ended"
         try:
             return bool(self.client.ping())
-        except redis.ConnectionError:
+        except redis.ConnectionError, redis.InvalidResponse:
+            # If another program has taken the port, the server is about to end.
             return False
 
     def has_joined(self) -> bool:
