@@ -111,12 +111,12 @@ def c_libraries() -> Iterator[Part]:
         return
     if not Path("/etc/debian_version").exists():
         sys.exit("notices: this is not Debian or Ubuntu: name a file with the licences of glibc and libgcc in LIBC_NOTICES")
-    for title, archive, licence in (
-        ("The GNU C Library (LGPL-2.1-or-later)", "libc.a", "LGPL-2.1"),
-        ("The runtime library of GCC (GPL-3.0-or-later WITH GCC-exception-3.1)", "libgcc_eh.a", "GPL-3"),
-    ):
-        path = Path(output("cc", f"-print-file-name={archive}")).resolve()
-        yield debian_package(title, output("dpkg-query", "--search", str(path)).split(": ")[0], [licence])
+    libc = Path(output("cc", "-print-file-name=libc.a")).resolve()
+    package = output("dpkg-query", "--search", str(libc)).split(": ")[0]
+    yield debian_package("The GNU C Library (LGPL-2.1-or-later)", package, ["LGPL-2.1"])
+    # The compiler may be newer than Debian's. Its runtime library has the same licence, and needs no source package named.
+    texts = [read(Path("/usr/share/doc/libgcc-s1/copyright")), read(COMMON / "GPL-3")]
+    yield Part("The runtime library of GCC (GPL-3.0-or-later WITH GCC-exception-3.1) https://gcc.gnu.org", texts)
 
 
 def document(paragraphs: list[str], parts: list[Part]) -> str:
