@@ -31,9 +31,9 @@ def arguments():
 
 
 def libraries(program):
-    """Where a program finds what it is linked with, its loader included."""
+    """Where a program finds what it is linked with, its loader included, and the loader's list of folders."""
     listed = subprocess.run(["ldd", program], capture_output=True, text=True, check=True).stdout
-    return re.findall(r"(/\S+) \(0x", listed)
+    return [*re.findall(r"(/\S+) \(0x", listed), "/etc/ld.so.cache"]
 
 
 def contents(wanted):

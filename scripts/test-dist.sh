@@ -31,7 +31,7 @@ worked=$root/var/worked
 bring() {
     local name file
     for name in "$@"; do
-        for file in "$(type -P "$name")" $(ldd "$(type -P "$name")" | grep -o '/[^ ]* '); do
+        for file in "$(type -P "$name")" /etc/ld.so.cache $(ldd "$(type -P "$name")" | grep -o '/[^ ]* '); do
             install -D "$file" "$root$file"
         done
     done
