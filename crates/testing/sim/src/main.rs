@@ -26,7 +26,7 @@ With moves in its place, only the seeds count in which an address moves.";
 const MOVES: &str = "moves";
 /// A long run reports its sums after so many seeds.
 const REPORT_INTERVAL: u64 = 100;
-/// Stands for a workload in the report.
+/// Stands for a workload in the report, unless the seeds are selected.
 const ALL_WORKLOADS: &str = "together";
 
 enum Command {
@@ -50,8 +50,7 @@ struct Totals {
     simulated: Duration,
     /// In how many seeds each oracle has found a violation.
     violations: BTreeMap<Oracle, u64>,
-    /// By workload, and for all together.
-    coverage: BTreeMap<&'static str, Coverage>,
+    coverage: Coverage,
 }
 
 fn main() -> ExitCode {
@@ -84,7 +83,7 @@ impl Command {
             Self::Help => writeln!(io::stdout(), "{USAGE}").map(|()| true),
             Self::Run(seeds) => {
                 writeln!(io::stdout(), "from seed {}", seeds.first)?;
-                check(seeds.scenarios())
+                check(seeds.scenarios(), seeds.workload.as_deref())
             }
             Self::Hashes(seeds) => {
                 for scenario in seeds.scenarios() {
@@ -96,7 +95,7 @@ impl Command {
                 let scenario = Scenario::from_seed(seed);
                 writeln!(io::stdout(), "{scenario:?}\nThe voters 0, 1, 2… are called a, b, c…")?;
                 start_log();
-                check(std::iter::once(scenario))
+                check(std::iter::once(scenario), Some(scenario.workload()))
             }
         }
     }
@@ -135,10 +134,10 @@ impl Seeds {
     }
 }
 
-fn check(scenarios: impl Iterator<Item = Scenario>) -> io::Result<bool> {
+fn check(scenarios: impl Iterator<Item = Scenario>, selected: Option<&str>) -> io::Result<bool> {
     let mut totals = Totals::default();
     for scenario in scenarios {
-        let findings = totals.run(scenario);
+        let findings = totals.run(scenario, selected);
         if !findings.is_empty() {
             writeln!(io::stdout(), "{scenario:?}\n    {}", findings.join("\n    "))?;
             writeln!(io::stdout(), "    to replay it: cargo sim replay {}", scenario.seed)?;
@@ -148,35 +147,29 @@ fn check(scenarios: impl Iterator<Item = Scenario>) -> io::Result<bool> {
         }
     }
 
-    let mut is_covered = true;
-    if totals.coverage.len() == 2 {
-        // It would repeat the only workload.
-        totals.coverage.remove(ALL_WORKLOADS);
-    }
-    for (workload, coverage) in &totals.coverage {
-        writeln!(io::stdout(), "{workload}: {coverage}")?;
-        for shortfall in coverage.shortfalls(workload) {
-            is_covered = false;
-            writeln!(io::stdout(), "    FAILED: {shortfall}")?;
-        }
-    }
+    write!(io::stdout(), "{}", totals.coverage)?;
+    let shortfalls = totals.coverage.shortfalls(&Coverage::recorded());
+    shortfalls.iter().try_for_each(|shortfall| writeln!(io::stdout(), "FAILED: {shortfall}"))?;
 
     writeln!(io::stdout(), "{totals}")?;
-    Ok(totals.failed == 0 && is_covered)
+    Ok(totals.failed == 0 && shortfalls.is_empty())
 }
 
 impl Totals {
     /// Returns the violations.
-    fn run(&mut self, scenario: Scenario) -> Vec<String> {
+    fn run(&mut self, scenario: Scenario, selected: Option<&str>) -> Vec<String> {
         self.seeds += 1;
         let Ok(history) = panic::catch_unwind(|| scenario.run()) else {
             self.failed += 1;
             return vec!["a task has panicked".to_owned()];
         };
         let verdict = Verdict::of(&history);
-        for workload in [scenario.workload(), ALL_WORKLOADS] {
-            self.coverage.entry(workload).or_default().add(&verdict, |oracle| scenario.is_covered_by(oracle));
-        }
+        // Each row must get an unbiased sample of its seeds, or the recorded shares would not apply.
+        let rows = match selected {
+            None => vec![scenario.workload(), ALL_WORKLOADS],
+            Some(name) => vec![name],
+        };
+        self.coverage.add(&rows, &verdict, |oracle| scenario.is_covered_by(oracle));
         let violations = verdict.violations;
         for &oracle in violations.keys() {
             *self.violations.entry(oracle).or_default() += 1;

@@ -3,6 +3,7 @@
 
 mod churn;
 mod commands;
+mod excuses;
 mod gaps;
 mod health;
 mod jobs;
@@ -15,8 +16,9 @@ mod shown;
 
 use std::collections::BTreeMap;
 
+pub use self::excuses::Excuse;
+use self::excuses::first_excuse;
 pub(crate) use self::safety::STOP_GRACE;
-use crate::coverage::Ratio;
 use crate::history::History;
 
 /// A rule.
@@ -113,11 +115,8 @@ pub struct Verdict {
     pub applied: BTreeMap<Oracle, u64>,
     /// The first violation of each.
     pub violations: BTreeMap<Oracle, String>,
-    /// The gaps between holders of which at least half was under a time limit.
-    pub(crate) checked_gaps: Ratio,
-    /// Of the seconds held while any host felt a fault, those in which a loss would have been a violation.
-    pub(crate) checked_seconds: Ratio,
-    pub(crate) lost_leases: Ratio,
+    /// How many cases of each had which excuse. Those with `None` were checked in full.
+    pub cases: BTreeMap<Oracle, BTreeMap<Option<Excuse>, u64>>,
 }
 
 impl Verdict {
@@ -128,7 +127,6 @@ impl Verdict {
         safety::one_holder(history, &mut verdict);
         moves::one_server(history, &mut verdict);
         moves::largest_term(history, &mut verdict);
-        moves::holders_stay(history, &mut verdict);
         safety::validity(history, &mut verdict);
         shown::samples(history, &mut verdict);
         safety::pauses(history, &mut verdict);
@@ -150,12 +148,5 @@ impl Verdict {
         rollouts::outcome(history, &mut verdict);
         churn::scrapes(history, &mut verdict);
         verdict
-    }
-
-    fn check(&mut self, oracle: Oracle, is_kept: bool, describe: impl FnOnce() -> String) {
-        *self.applied.entry(oracle).or_default() += 1;
-        if !is_kept {
-            self.violations.entry(oracle).or_insert_with(describe);
-        }
     }
 }

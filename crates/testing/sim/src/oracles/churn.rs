@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::health::{Health, has_kill_or_shutdown};
-use super::{Oracle, Verdict};
+use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::faults::Fault;
 use crate::history::{Grant, History, Scrape, Tenure};
 use crate::time::{NEVER, Span, length, overlap};
@@ -55,8 +55,15 @@ pub(super) fn scrapes(history: &History, verdict: &mut Verdict) {
                 || end.at.min(end.tenure.promised_until) <= scrape.at
                 || end.tenure.loss.is_some_and(|(at, _)| at <= scrape.at)
         };
-        let allowed = ends.iter().filter(has_ended).filter(|end| end.may_count(history, &ends)).count()
-            + holders_without_work(history, scrape);
+        let mut allowed = holders_without_work(history, scrape);
+        for _ in 0..allowed {
+            verdict.is_excused(Oracle::Churn, Some(Excuse::IdleHolder));
+        }
+        for end in ends.iter().filter(has_ended) {
+            let may_count = end.may_count(history, &ends)
+                || verdict.is_excused(Oracle::Churn, end.excuse_for_counting(history));
+            allowed += usize::from(may_count);
+        }
 
         let mut times = scrape.changes.clone();
         times.sort_unstable();
@@ -64,7 +71,8 @@ pub(super) fn scrapes(history: &History, verdict: &mut Verdict) {
         let recent = &ends[ends.len().saturating_sub(MIN_HISTORY_ENTRIES - 1)..];
         let missing = recent
             .iter()
-            .filter(|end| end.must_count(history, scrape))
+            .filter(|end| end.is_due(history, scrape))
+            .filter(|end| !verdict.is_excused(Oracle::Churn, end.excuse_for_missing(history, scrape)))
             .find(|end| !times.any(|time| end.possible_times(history).contains(&time)));
 
         verdict.check(Oracle::Churn, missing.is_none() && scrape.changes.len() <= allowed, || {
@@ -113,57 +121,80 @@ impl<'a> TenureEnd<'a> {
             ..self.next.map_or(NEVER, |next| next.span.start) + MAX_CLOCK_SKEW
     }
 
-    /// Whether the leader could release its lease and record why.
-    fn is_recorded(&self, history: &History) -> bool {
-        can_write(
+    /// Why the leader could not release its lease and record the cause.
+    fn excuse_for_no_record(&self, history: &History) -> Option<Excuse> {
+        excuse_for_no_write(
             history,
             self.tenure,
             &(self.tenure.stopping_at.min(self.at)..self.at.max(self.tenure.kept_until) + HISTORY_WRITE_TIME),
         )
     }
 
-    fn must_count(&self, history: &History, scrape: &Scrape) -> bool {
+    /// Whether this end counts as churn, and the scraped process has had the time to learn of it.
+    fn is_due(&self, history: &History, scrape: &Scrape) -> bool {
         let Some(next) = self.next else { return false };
-        let succession = self.at.min(next.span.start)..next.span.start + HISTORY_WRITE_TIME;
         let reading = scrape.at.saturating_sub(HISTORY_READ_TIME)..scrape.at;
         let has_joined = !history.is_set
             || history.waiters(&scrape.name, &reading).any(|wait| wait.process == scrape.process);
-        let is_known = succession.end <= reading.start
-            && self.at + HISTORY_WRITE_TIME <= reading.start
-            && has_joined
-            && can_write(history, next, &succession)
-            && Health::of_host(history, scrape.host).is_healthy(&reading)
-            && !loses_data(history, &(self.tenure.span.start..scrape.at));
 
-        is_known
+        self.at.max(next.span.start) + HISTORY_WRITE_TIME <= reading.start
+            && has_joined
             && match self.cause {
-                Cause::Crash => true,
-                Cause::LossOrFailure => self.is_recorded(history) || self.has_expired(history, next),
-                Cause::Switchover => self.is_recorded(history),
+                Cause::Crash | Cause::LossOrFailure | Cause::Switchover => true,
                 Cause::Eviction => {
                     let limit =
                         history.while_alive(next.process, &next.span).end.min(self.at + REPLACEMENT_TIME);
                     let replacing =
                         self.at + MAX_CLOCK_SKEW..limit.min(reading.start).saturating_sub(MAX_CLOCK_SKEW);
-                    let watching = self.at + HISTORY_WRITE_TIME..scrape.at;
-                    self.is_recorded(history)
-                        && self.has_replacement(history, &replacing)
-                        && Health::of_all(history).is_healthy(&watching)
-                        && !has_kill_or_shutdown(history, &watching, |host| host != self.tenure.host)
+                    self.has_replacement(history, &replacing)
                 }
                 Cause::Rollout | Cause::Restart | Cause::Planned => false,
             }
     }
 
-    fn may_count(&self, history: &History, all: &[Self]) -> bool {
+    /// Why the scrape may lack this change although it is due.
+    fn excuse_for_missing(&self, history: &History, scrape: &Scrape) -> Option<Excuse> {
+        let next = self.next?;
+        let succession = self.at.min(next.span.start)..next.span.start + HISTORY_WRITE_TIME;
+        let reading = scrape.at.saturating_sub(HISTORY_READ_TIME)..scrape.at;
+        let watching = self.at + HISTORY_WRITE_TIME..scrape.at;
+        let of_cause = || match self.cause {
+            Cause::Crash => None,
+            Cause::LossOrFailure if self.has_expired(history, next) => None,
+            Cause::Eviction => self.excuse_for_no_record(history).or_else(|| {
+                let has_ended = has_kill_or_shutdown(history, &watching, |host| host != self.tenure.host);
+                Health::of_all(history).excuse(&watching).or(first_excuse! { ProcessEnded if has_ended })
+            }),
+            _ => self.excuse_for_no_record(history),
+        };
+        data_loss(history, &(self.tenure.span.start..scrape.at))
+            .or_else(|| excuse_for_no_write(history, next, &succession))
+            .or_else(|| Health::of_host(history, scrape.host).excuse(&reading))
+            .or_else(of_cause)
+    }
+
+    /// Why this end may count although it was planned.
+    fn excuse_for_counting(&self, history: &History) -> Option<Excuse> {
         let is_switching = history.switchovers().any(|(command, _)| {
             (command.span.start..command.span.end + history.ttl).contains(&self.tenure.stopping_at)
         });
+        let is_retry = history
+            .pod_switchovers
+            .iter()
+            .any(|&at| (at..at + history.ttl).contains(&self.tenure.stopping_at));
+        let excuse = first_excuse! {
+            Operator if is_switching || is_retry,
+            OtherServer if self.next.is_some_and(|next| history.are_apart(self.tenure, next)),
+        };
+        excuse.or_else(|| self.excuse_for_no_record(history))
+    }
 
+    /// Whether the manual lets this end count.
+    fn may_count(&self, history: &History, all: &[Self]) -> bool {
         // A name that leaves a set ends as a shutdown does.
         let is_stop = |end: &Self| {
             end.cause == Cause::Restart
-                || !end.is_recorded(history)
+                || end.excuse_for_no_record(history).is_some()
                 || history.waits.iter().any(|wait| {
                     (wait.process, &wait.name) == (end.tenure.process, &end.tenure.name)
                         && (end.tenure.span.start..=end.at).contains(&wait.span.end)
@@ -172,27 +203,18 @@ impl<'a> TenureEnd<'a> {
         let stops = || all.iter().filter(|end| end.tenure.host == self.tenure.host && is_stop(end)).count();
         let is_loop_of_election = || all.iter().filter(|end| is_stop(end)).count() >= LOOP_STOPS;
 
-        let is_retry = history
-            .pod_switchovers
-            .iter()
-            .any(|&at| (at..at + history.ttl).contains(&self.tenure.stopping_at));
-
-        is_switching
-            || is_retry
-            || self.next.is_some_and(|next| history.are_apart(self.tenure, next))
-            || !self.is_recorded(history)
-            || match self.cause {
-                Cause::Crash | Cause::LossOrFailure | Cause::Switchover | Cause::Eviction => true,
-                Cause::Rollout => self.has_replacement(
-                    history,
-                    &(self.at.saturating_sub(MAX_CLOCK_SKEW)..self.at + REPLACEMENT_TIME + MAX_CLOCK_SKEW),
-                ),
-                // A trial whose work does not get ready has failed.
-                Cause::Planned if self.tenure.revision.is_some() => self.tenure.ready_at.is_none(),
-                Cause::Restart | Cause::Planned => {
-                    is_stop(self) && (stops() > MAX_RESTARTS || is_loop_of_election())
-                }
+        match self.cause {
+            Cause::Crash | Cause::LossOrFailure | Cause::Switchover | Cause::Eviction => true,
+            Cause::Rollout => self.has_replacement(
+                history,
+                &(self.at.saturating_sub(MAX_CLOCK_SKEW)..self.at + REPLACEMENT_TIME + MAX_CLOCK_SKEW),
+            ),
+            // A trial whose work does not get ready has failed.
+            Cause::Planned if self.tenure.revision.is_some() => self.tenure.ready_at.is_none(),
+            Cause::Restart | Cause::Planned => {
+                is_stop(self) && (stops() > MAX_RESTARTS || is_loop_of_election())
             }
+        }
     }
 
     /// Whether a container of the leader's revision has started in this span.
@@ -216,15 +238,19 @@ fn belongs_to(grant: &Grant, tenure: &Tenure) -> bool {
     grant.process == tenure.process && grant.name == tenure.name
 }
 
-fn can_write(history: &History, leader: &Tenure, span: &Span) -> bool {
-    Health::of_host(history, leader.host).is_healthy(span)
-        && history.exits.get(&leader.process).is_none_or(|exit| !exit.is_killed || span.end < exit.at)
+fn excuse_for_no_write(history: &History, leader: &Tenure, span: &Span) -> Option<Excuse> {
+    let is_killed =
+        history.exits.get(&leader.process).is_some_and(|exit| exit.is_killed && exit.at <= span.end);
+    Health::of_host(history, leader.host).excuse(span).or(first_excuse! { ProcessEnded if is_killed })
 }
 
-fn loses_data(history: &History, span: &Span) -> bool {
-    Health::of_all(history)
-        .faults_affecting(span)
-        .any(|fault| matches!(fault, Fault::VoterRestart(..) | Fault::AddressMove(_)))
+/// The history of leaderships is gone after a restart, and stays behind after a move.
+fn data_loss(history: &History, span: &Span) -> Option<Excuse> {
+    Health::of_all(history).faults_affecting(span).find_map(|fault| match fault {
+        Fault::VoterRestart(..) => Some(Excuse::LostData),
+        Fault::AddressMove(_) => Some(Excuse::MovedAddress),
+        _ => None,
+    })
 }
 
 /// How often a process that felt a fault has held several voters, or the only one, without beginning its

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::health::{self, Health};
-use super::{Oracle, Verdict};
+use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::history::{Command, CommandKind, History};
 use crate::time::{Span, TTL, overlap};
 use crate::workloads::NAME;
@@ -25,32 +25,32 @@ pub(super) fn succeed(history: &History, verdict: &mut Verdict) {
         };
         let due = command.span.start + history.scaled(limit);
         let span = command.span.start..command.span.end.min(due);
-        if span.end <= history.ended && must_succeed(history, command, &span) {
+        if span.end <= history.ended {
             let is_kept = command.outcome == Some(Ok(())) && command.span.end <= due;
-            verdict.check(oracle, is_kept, || format!("{command:?}"));
+            verdict.judge(oracle, excuse(history, command, &span), is_kept, || format!("{command:?}"));
         }
     }
 }
 
-fn must_succeed(history: &History, command: &Command, span: &Span) -> bool {
+fn excuse(history: &History, command: &Command, span: &Span) -> Option<Excuse> {
     let operator = Health::of_host(history, command.host);
     match command.kind {
         // A change needs all voters, and no candidate.
-        CommandKind::ChangeVoters => operator.reaches_all_voters(span),
-        CommandKind::Resume => operator.is_healthy(span),
-        CommandKind::Pause => Health::of_all(history).is_healthy(span),
-        CommandKind::Switchover { to_host } => can_switch_over(history, to_host, span),
+        CommandKind::ChangeVoters => operator.excuse_unless(|health| health.reaches_all_voters(span)),
+        CommandKind::Resume => operator.excuse(span),
+        CommandKind::Pause => Health::of_all(history).excuse(span),
+        CommandKind::Switchover { to_host } => switchover_excuse(history, to_host, span),
     }
 }
 
-/// Whether there is a leader and a candidate to take over from it, and nothing disturbs them.
-pub(super) fn can_switch_over(history: &History, to_host: usize, span: &Span) -> bool {
+/// A switchover needs a leader and a candidate to take over from it, which nothing disturbs.
+pub(super) fn switchover_excuse(history: &History, to_host: usize, span: &Span) -> Option<Excuse> {
     let listed = span.start.saturating_sub(history.scaled(CANDIDATE_LISTING_TIME))..span.end;
     let leader = history.tenures_of(NAME).find(|tenure| {
         let leading = history.while_alive(tenure.process, &(tenure.span.start..tenure.stopping_at));
         leading.start < listed.start && span.start < leading.end
     });
-    let Some(leader) = leader else { return false };
+    let Some(leader) = leader else { return Some(Excuse::NoCandidate) };
 
     // Members of a set know each other only while they have the same names.
     let names_of = |host| -> BTreeSet<_> {
@@ -62,12 +62,18 @@ pub(super) fn can_switch_over(history: &History, to_host: usize, span: &Span) ->
 
     // Notes are written once in each TTL.
     let noted = span.start.saturating_sub(history.ttl.min(TTL))..span.end;
-    !health::has_kill_or_shutdown(history, &listed, |host| host == leader.host || host == to_host)
-        && history.waiters(NAME, &listed).any(|wait| wait.host == to_host)
-        && names_of(leader.host) == names_of(to_host)
-        && !history.name_changes.iter().any(|at| listed.contains(at))
-        && !history.pauses.iter().any(|pause| overlap(&pause.possible, &noted))
-        && Health::of_all(history).is_healthy(&noted)
-        // Else no majority shows the leader.
-        && Health::of_all(history).has_free_majority(NAME, span, |grant| health::is_stranded(history, grant, leader.process, span))
+    let all = Health::of_all(history);
+    let is_stranded = |grant: &_| health::is_stranded(history, grant, leader.process, span);
+    let takes_part = |host| host == leader.host || host == to_host;
+    all.excuse(&noted).or_else(|| {
+        first_excuse! {
+            ProcessEnded if health::has_kill_or_shutdown(history, &listed, takes_part),
+            NoCandidate if !history.waiters(NAME, &listed).any(|wait| wait.host == to_host),
+            SetChange if names_of(leader.host) != names_of(to_host),
+            SetChange if history.name_changes.iter().any(|at| listed.contains(at)),
+            Operator if history.pauses.iter().any(|pause| overlap(&pause.possible, &noted)),
+            // No majority shows the leader.
+            StrandedGrant if !all.has_free_majority(NAME, span, is_stranded),
+        }
+    })
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::health::{self, Health};
-use super::{Oracle, Verdict, commands};
+use super::{Excuse, Oracle, Verdict, commands, first_excuse};
 use crate::faults::Fault;
-use crate::history::{Grant, History, Tenure, Wait};
+use crate::history::{Exit, Grant, History, Tenure, Wait};
 use crate::time::{Span, TTL, length, overlap, steps};
 use crate::workloads::NAME;
 
@@ -83,7 +83,7 @@ fn work_end(history: &History, tenure: &Tenure) -> Duration {
 fn operator_windows(history: &History) -> Vec<Span> {
     let extended = |span: &Span, by| span.start..span.end + history.scaled(by);
     let switchovers = history.switchovers().filter(|&(command, to_host)| {
-        history.is_set || !commands::can_switch_over(history, to_host, &command.span)
+        history.is_set || commands::switchover_excuse(history, to_host, &command.span).is_some()
     });
     let pauses = history.pauses.iter().map(|pause| extended(&pause.possible, MISSED_NOTIFICATION_DELAY));
     pauses.chain(switchovers.map(|(command, _)| extended(&command.span, SWITCHOVER_RESERVATION))).collect()
@@ -94,31 +94,40 @@ impl Gap<'_> {
     /// as the limit.
     fn check(&self, joined: Duration, verdict: &mut Verdict) {
         let Self { history, name, span, .. } = self;
-        let mut checked_from = span.end;
+        let wider_limit = first_excuse! {
+            Fault if self.follows_unseen_trial() || self.awaits_deleted_pod(),
+            SetChange if self.has_member_left() || self.has_member_joined(),
+        };
         for (oracle, limit) in self.limits() {
-            let applies = |&start: &Duration| self.applies(oracle, &(start..span.end.min(start + limit)));
-            let mut starts = steps(span.start.max(joined)..span.end, history.ttl / 100);
-            if let Some(start) = starts.find(applies) {
-                checked_from = checked_from.min(start);
+            let mut start = None;
+            for at in steps(span.start.max(joined)..span.end, history.ttl / 100) {
+                let excuse =
+                    start.map_or_else(|| self.excuse(oracle, &(at..span.end.min(at + limit))), |_| None);
+                start = start.or(excuse.is_none().then_some(at));
+                verdict.is_excused(oracle, excuse.or(wider_limit));
+            }
+            if let Some(start) = start {
                 verdict.check(oracle, span.end <= start + limit, || {
                     format!("nobody held {name} in {span:?}, healthy from {start:?}")
                 });
             }
         }
-        checked_from = checked_from.min(self.check_during_move(joined, verdict));
-        if self.is_clean_handover() {
-            checked_from = span.start;
+        self.check_during_move(joined, verdict);
+        if let Some(former) =
+            self.former.filter(|former| former.loss.is_none() && history.is_single_election())
+        {
             let limit = HANDOVER_ROUND_TRIPS * history.round_trip + SCHEDULING_SLACK;
-            verdict.check(Oracle::QuickHandover, length(span) <= limit, || {
-                format!("nobody held {name} in {span:?}, which is more than {limit:?}")
-            });
+            verdict.judge(
+                Oracle::QuickHandover,
+                self.excuse_for_slow_handover(former),
+                length(span) <= limit,
+                || format!("nobody held {name} in {span:?}, which is more than {limit:?}"),
+            );
         }
-        verdict.checked_gaps.count(2 * length(&(checked_from..span.end)) >= length(span));
     }
 
     /// While processes use two servers of a voter, the next holder may also have to wait for a new memory.
-    /// Returns from when the gap was under that limit.
-    fn check_during_move(&self, joined: Duration, verdict: &mut Verdict) -> Duration {
+    fn check_during_move(&self, joined: Duration, verdict: &mut Verdict) {
         let Self { history, name, span, .. } = self;
         let [_, (_, failover)] = self.limits();
         let limit = failover + history.scaled(health::MAX_REJOIN_TIME);
@@ -131,36 +140,43 @@ impl Gap<'_> {
                 && history.waiters(name, &window).next().is_some()
         };
         let Some(start) = steps(span.start.max(joined)..span.end, history.ttl / 10).find(applies) else {
-            return span.end;
+            return;
         };
         verdict.check(Oracle::Failover, span.end <= start + limit, || {
             format!("nobody held {name} in {span:?}, with steady addresses from {start:?}")
         });
-        start
     }
 
     fn limits(&self) -> [(Oracle, Duration); 2] {
-        let Self { history, name, span, former, .. } = self;
+        let history = self.history;
         let deferral =
             LOWER_PRIORITY_DELAY * u32::from(history.priorities.values().any(|&priority| priority > 0));
         let is_reserved = self.follows_unseen_trial() || self.awaits_deleted_pod();
-        let mut handover = HANDOVER_LIMIT + deferral + SWITCHOVER_RESERVATION * u32::from(is_reserved);
-        let mut failover = FAILOVER_LIMIT + deferral;
-        // Both take longer in a set whose members change meanwhile.
-        if let Some(former) = former.filter(|_| history.is_set) {
-            let noticed = span.start.saturating_sub(MEMBER_POLL_INTERVAL)..span.end;
-            let has_left = history
-                .exits
-                .iter()
-                .any(|(&process, exit)| process != former.process && noticed.contains(&exit.at));
-            // On the holder's own host a process knows how old the lease is.
-            let has_joined = history.waits.iter().any(|wait| {
-                wait.name == *name && wait.host != former.host && span.contains(&wait.span.start)
-            });
-            handover += MEMBER_POLL_INTERVAL * u32::from(has_left);
-            failover += TTL * u32::from(has_joined);
-        }
+        let deferral_for_trial = SWITCHOVER_RESERVATION * u32::from(is_reserved);
+        let handover = HANDOVER_LIMIT
+            + deferral
+            + deferral_for_trial
+            + MEMBER_POLL_INTERVAL * u32::from(self.has_member_left());
+        let failover = FAILOVER_LIMIT + deferral + TTL * u32::from(self.has_member_joined());
         [(Oracle::Handover, history.scaled(handover)), (Oracle::Failover, history.scaled(failover))]
+    }
+
+    /// The members of a set may leave the name to one that has just gone.
+    fn has_member_left(&self) -> bool {
+        let noticed = self.span.start.saturating_sub(MEMBER_POLL_INTERVAL)..self.span.end;
+        self.former.filter(|_| self.history.is_set).is_some_and(|former| {
+            let mut exits = self.history.exits.iter();
+            exits.any(|(&process, exit)| process != former.process && noticed.contains(&exit.at))
+        })
+    }
+
+    /// A new member of a set has to watch the lease anew. On the holder's own host it knows how old that is.
+    fn has_member_joined(&self) -> bool {
+        self.former.filter(|_| self.history.is_set).is_some_and(|former| {
+            self.history.waits.iter().any(|wait| {
+                wait.name == self.name && wait.host != former.host && self.span.contains(&wait.span.start)
+            })
+        })
     }
 
     /// Whether the last lease was a trial that an outage kept the previous leader from watching. That leader
@@ -196,7 +212,7 @@ impl Gap<'_> {
         })
     }
 
-    fn applies(&self, oracle: Oracle, window: &Span) -> bool {
+    fn excuse(&self, oracle: Oracle, window: &Span) -> Option<Excuse> {
         let Self { history, name, .. } = *self;
         let can_win = |wait: &Wait| {
             Health::of_host(history, wait.host).has_free_majority(name, window, |grant: &Grant| {
@@ -208,45 +224,56 @@ impl Gap<'_> {
                 }
             })
         };
-        !self.overlaps_operator_window(window)
-            && (history.is_single_election() || self.are_peers_healthy(oracle, window))
-            && history.waiters(name, window).any(can_win)
+        let waiters = || history.waiters(name, window);
+        if self.overlaps_operator_window(window) {
+            Some(Excuse::Operator)
+        } else if waiters().any(can_win) {
+            if history.is_single_election() { None } else { self.excuse_by_peers(oracle, window) }
+        } else {
+            let of_host = |wait: &Wait| Health::of_host(history, wait.host).excuse(window);
+            let excuses = waiters().map(|wait| of_host(wait).unwrap_or(Excuse::StrandedGrant));
+            excuses.max().or(Some(Excuse::NoCandidate))
+        }
     }
 
     /// In a set, a queue or a rollout, a process may leave the name to another one that has failed.
-    fn are_peers_healthy(&self, oracle: Oracle, window: &Span) -> bool {
+    fn excuse_by_peers(&self, oracle: Oracle, window: &Span) -> Option<Excuse> {
         let history = self.history;
         let is_handover = oracle == Oracle::Handover;
         let since = if is_handover { self.span.start.saturating_sub(history.ttl) } else { window.start };
         let has_new_names =
             history.name_changes.iter().any(|&at| overlap(&(at..at + NAME_CHANGE_SETTLE_TIME), window));
-        Health::of_all(history).is_healthy(window)
-            && !(is_handover && has_new_names)
-            && !history.exits.values().any(|exit| exit.is_killed && (since..window.end).contains(&exit.at))
+        let is_recent_kill = |exit: &Exit| exit.is_killed && (since..window.end).contains(&exit.at);
+        first_excuse! {
+            PeerFault if !Health::of_all(history).is_healthy(window),
+            SetChange if is_handover && has_new_names,
+            ProcessEnded if history.exits.values().any(is_recent_kill),
+        }
     }
 
     fn overlaps_operator_window(&self, window: &Span) -> bool {
         self.operator_windows.iter().any(|span| overlap(span, window))
     }
 
-    /// Whether a leader has resigned next to a standby of the highest priority, and nothing at all was wrong.
-    fn is_clean_handover(&self) -> bool {
+    /// A quick handover needs a standby of the highest priority, and nothing at all may be wrong.
+    fn excuse_for_slow_handover(&self, former: &Tenure) -> Option<Excuse> {
         let Self { history, name, .. } = *self;
         let around = self.span.start.saturating_sub(history.scaled(SUBSCRIBE_TIME))..self.span.end;
-        let Some(former) = self.former.filter(|former| former.loss.is_none()) else { return false };
         let is_successor = |wait: &Wait| {
             wait.process != former.process
                 && history.priorities.get(&wait.process) == history.priorities.values().max()
         };
         let is_stranded =
             |grant: &Grant| overlap(&grant.span, &around) && health::cannot_release(history, grant, &around);
-        history.is_single_election()
-            && history.former_voters.is_empty()
-            && !self.overlaps_operator_window(&around)
-            && Health::of_all(history)
-                .faults_affecting(&around)
-                .all(|fault| matches!(fault, Fault::Shutdown(host) if host == former.host))
-            && history.waiters(name, &around).any(is_successor)
-            && !history.grants.iter().any(is_stranded)
+        let is_own_shutdown = |fault| matches!(fault, Fault::Shutdown(host) if host == former.host);
+        let all = Health::of_all(history);
+        all.excuse_unless(|health| health.faults_affecting(&around).all(is_own_shutdown)).or_else(|| {
+            first_excuse! {
+                VoterChange if !history.former_voters.is_empty(),
+                Operator if self.overlaps_operator_window(&around),
+                NoCandidate if !history.waiters(name, &around).any(is_successor),
+                StrandedGrant if history.grants.iter().any(is_stranded),
+            }
+        })
     }
 }

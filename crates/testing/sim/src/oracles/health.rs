@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use super::Excuse;
 use crate::faults::Fault;
 use crate::history::{Grant, History, Tenure};
 use crate::network::LinkFault;
-use crate::time::{Span, overlap};
+use crate::time::{NEVER, Span, overlap};
 
 /// After a fault, to notice a dead connection and open a new one: a poll's interval, a voter timeout and an
 /// attempt.
@@ -39,6 +40,17 @@ impl<'a> Health<'a> {
     /// Takes an address that has moved for a healthy one.
     pub(super) fn apart_from_moves(self) -> Self {
         Self { counts_moves: false, ..self }
+    }
+
+    /// The excuse if this condition does not hold.
+    pub(super) fn excuse_unless(self, holds: impl Fn(Self) -> bool) -> Option<Excuse> {
+        let is_due_to_move = || self.history.has_moved_by(NEVER) && holds(self.apart_from_moves());
+        (!holds(self)).then(|| if is_due_to_move() { Excuse::MovedAddress } else { Excuse::Fault })
+    }
+
+    /// The excuse unless [`Self::is_healthy`] holds.
+    pub(super) fn excuse(self, span: &Span) -> Option<Excuse> {
+        self.excuse_unless(|health| health.is_healthy(span))
     }
 
     /// Whether the processes ran in time throughout, and reached the same majority of voters that could vote.

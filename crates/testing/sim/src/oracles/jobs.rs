@@ -6,7 +6,7 @@ use quorate_config::once::DEFAULT_HOLD_AT_LEAST;
 use quorate_supervisor::gate::runner::NotElectedReason;
 
 use super::health::{Health, has_kill_or_shutdown};
-use super::{Oracle, Verdict};
+use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::faults::{Fault, RestartData};
 use crate::history::{History, JobStart, Tenure};
 use crate::time::{Span, overlap};
@@ -23,11 +23,10 @@ pub(super) fn run_once(history: &History, verdict: &mut Verdict) {
         let waiting = history.while_alive(start.process, &start.span);
 
         for first in runs.clone().filter(|run| run.process != start.process && run.span.start < waiting.end) {
-            if must_notice(history, start, first) {
-                verdict.check(Oracle::Once, run_of(history, start).is_none(), || {
-                    format!("{start:?} repeats {first:?}")
-                });
-            }
+            let excuse = excuse_for_repeat(history, start, first);
+            verdict.judge(Oracle::Once, excuse, run_of(history, start).is_none(), || {
+                format!("{start:?} repeats {first:?}")
+            });
         }
 
         if start.obstacle == Some(NotElectedReason::Holder) {
@@ -41,19 +40,20 @@ pub(super) fn run_once(history: &History, verdict: &mut Verdict) {
                 )
             };
             let is_true = runs.next().is_some() || history.tenures.iter().any(is_seen);
-            verdict.check(Oracle::Once, is_true, || format!("{start:?} reports a run that nobody has made"));
+            verdict.judge(Oracle::Once, None, is_true, || {
+                format!("{start:?} reports a run that nobody has made")
+            });
         }
 
         let waiting = waiting.start..waiting.end.min(history.ended);
-        if !Health::of_host(history, start.host).has_stall(&waiting) {
-            verdict
-                .check(Oracle::Once, waiting.end < waiting.start + MAX_WAIT, || format!("{start:?} hangs"));
-        }
-        if must_succeed(history, start, &waiting) {
-            let is_done =
-                start.obstacle == Some(NotElectedReason::Holder) || run_of(history, start).is_some();
-            verdict.check(Oracle::Once, is_done, || format!("{start:?} fails with a healthy majority"));
-        }
+        let stall = first_excuse! { Stall if Health::of_host(history, start.host).has_stall(&waiting) };
+        verdict.judge(Oracle::Once, stall, waiting.end < waiting.start + MAX_WAIT, || {
+            format!("{start:?} hangs")
+        });
+        let is_done = start.obstacle == Some(NotElectedReason::Holder) || run_of(history, start).is_some();
+        verdict.judge(Oracle::Once, excuse_for_failure(history, start, &waiting), is_done, || {
+            format!("{start:?} fails with a healthy majority")
+        });
     }
 }
 
@@ -66,24 +66,25 @@ fn hold_span(history: &History, run: &Tenure) -> Span {
     history.while_alive(run.process, &run.span)
 }
 
-/// Whether the host has a healthy majority, and so had each host that has lately held a voter. These
+/// The host needs a healthy majority, and so does each host that has lately held a voter. These
 /// majorities may differ.
-fn must_succeed(history: &History, start: &JobStart, waiting: &Span) -> bool {
-    let is_undisturbed = |host, span: &Span| {
+fn excuse_for_failure(history: &History, start: &JobStart, waiting: &Span) -> Option<Excuse> {
+    let disturbance = |host, span: &Span| {
         // A kill or a signal may be what ends the span.
         let with_end = &(span.start..span.end + Duration::from_millis(1));
-        Health::of_host(history, host).is_healthy(span)
-            && !has_kill_or_shutdown(history, with_end, |hit| hit == host)
+        Health::of_host(history, host).excuse(span).or_else(
+            || first_excuse! { ProcessEnded if has_kill_or_shutdown(history, with_end, |hit| hit == host) },
+        )
     };
     let lately = waiting.start.saturating_sub(DEFAULT_HOLD_AT_LEAST)..waiting.end;
     let mut grants = history.grants.iter().filter(|grant| overlap(&grant.span, &lately));
-    is_undisturbed(start.host, waiting)
-        && grants.all(|grant| is_undisturbed(grant.host, &(grant.span.start..waiting.end)))
+    disturbance(start.host, waiting)
+        .or_else(|| grants.find_map(|grant| disturbance(grant.host, &(grant.span.start..waiting.end))))
 }
 
-/// Whether a host has started in time for the hold of a run, and the voters have kept a trace of that run. A
+/// A host has to start in time for the hold of a run, and the voters have to keep a trace of that run. A
 /// stalled process starts when its stall ends.
-fn must_notice(history: &History, start: &JobStart, first: &Tenure) -> bool {
+fn excuse_for_repeat(history: &History, start: &JobStart, first: &Tenure) -> Option<Excuse> {
     let health = Health::of_host(history, start.host);
     let stalls = health
         .faults()
@@ -100,7 +101,10 @@ fn must_notice(history: &History, start: &JobStart, first: &Tenure) -> bool {
     let mut grants = history.grants.iter().filter(|grant| grant.process == first.process);
     let has_trace = grants.clone().all(|grant| keeps_data(grant.voter))
         || grants.any(|grant| keeps_data(grant.voter) && health.reaches(grant.voter, &start.span));
-    has_trace
-        && began.max(first.span.start) + HOLDER_DISCOVERY_TIME
-            < hold_span(history, first).end.min(first.promised_until)
+    let hold_end = hold_span(history, first).end.min(first.promised_until);
+    first_excuse! {
+        LateStart if hold_end <= began.max(first.span.start) + HOLDER_DISCOVERY_TIME,
+        MovedAddress if !has_trace && history.has_moved_by(start.span.end),
+        LostData if !has_trace,
+    }
 }

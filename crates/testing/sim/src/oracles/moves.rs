@@ -5,9 +5,8 @@ use std::time::Duration;
 use quorate_proto::TrustServers;
 
 use super::health::Health;
-use super::progress::RENEWAL_WINDOW;
 use super::safety::{has_ended_by, successions};
-use super::{Oracle, Verdict};
+use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::addresses::Side;
 use crate::history::{Grant, History, Tenure};
 use crate::process::max_clock_skew;
@@ -26,6 +25,10 @@ pub(super) fn one_server(history: &History, verdict: &mut Verdict) {
             let is_prevented = has_reserved(history, before, next) || must_check_first(history, next, before);
             let mut together = steps(began..history.ended, history.ttl / 10)
                 .take_while(|&at| !has_ended_by(history, before, at) && !has_ended_by(history, next, at));
+            // Leases that are far apart in time would swamp the count.
+            if began < before.promised_until + history.ttl {
+                verdict.is_excused(Oracle::OneServer, first_excuse! { MovedAddress if !is_prevented });
+            }
             let error = together.find(|&at| {
                 // After its check, a holder finds its lease lost, and keeps what it has promised.
                 let noticing = at.saturating_sub(notice_time(history) + history.ttl).max(began)..at;
@@ -91,30 +94,19 @@ fn can_see(history: &History, holder: &Tenure, rival: &Tenure, span: &Span) -> b
 pub(super) fn largest_term(history: &History, verdict: &mut Verdict) {
     for (next, earlier) in successions(history).filter(|(next, _)| history.has_moved_by(next.span.start)) {
         let has_led_with = |one: &Tenure| !has_ended_by(history, one, next.span.start);
-        if !earlier.iter().copied().any(has_led_with) {
-            // Only the hosts' wall clocks order the terms of two servers.
-            let is_ordered = |before: &Tenure| {
-                before.span.start + max_clock_skew(next.span.start) < next.span.start
-                    || !history.are_apart(before, next)
-            };
+        // Only the hosts' wall clocks order the terms of two servers.
+        let is_ordered = |before: &Tenure| {
+            before.span.start + max_clock_skew(next.span.start) < next.span.start
+                || !history.are_apart(before, next)
+        };
+        let excuse = first_excuse! {
+            TwoLeaders if earlier.iter().copied().any(has_led_with),
+            ClockSkew if !earlier.iter().copied().all(is_ordered),
+        };
+        verdict.is_excused(Oracle::LargestTerm, excuse);
+        if excuse != Some(Excuse::TwoLeaders) {
             let larger = earlier.iter().find(|before| before.term >= next.term && is_ordered(before));
             verdict.check(Oracle::LargestTerm, larger.is_none(), || format!("{larger:?}, then {next:?}"));
-        }
-    }
-}
-
-/// The holder at a single voter keeps its lease although its address has moved, until it has to follow.
-pub(super) fn holders_stay(history: &History, verdict: &mut Verdict) {
-    for tenure in history.tenures.iter().filter(|_| history.present_voters.len() == 1) {
-        let at =
-            history.while_alive(tenure.process, &tenure.span).end.min(tenure.stopping_at).min(history.ended);
-        let renewing = at.saturating_sub(history.scaled(RENEWAL_WINDOW))..at;
-        if history.has_moved_by(at)
-            && Health::of_host(history, tenure.host).apart_from_moves().is_healthy(&renewing)
-            && !may_follow(history, tenure, at)
-            && !may_look_restored(history, tenure, at)
-        {
-            verdict.check(Oracle::LeaseKept, tenure.loss.is_none(), || format!("it has left: {tenure:?}"));
         }
     }
 }
@@ -137,7 +129,7 @@ pub(super) fn may_look_restored(history: &History, tenure: &Tenure, at: Duration
 }
 
 /// Whether the move has lasted, or another process holds a name there that this process wants, too.
-fn may_follow(history: &History, tenure: &Tenure, at: Duration) -> bool {
+pub(super) fn may_follow(history: &History, tenure: &Tenure, at: Duration) -> bool {
     let Some(own) = history.side_of(tenure, 0) else { return false };
     let has_led_away = |span: &Span| !history.leads_to(tenure.host, 0, own, span);
     let lately = at.saturating_sub(2 * history.ttl)..at;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::health::{self, Health};
-use super::{Oracle, Verdict};
+use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::history::{Command, CommandKind, History, Wait};
 use crate::time::{NEVER, Span, overlap};
 use crate::workloads::NAME;
@@ -39,7 +39,7 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
                 && span.start + ENQUEUE_TIME < own.span.start
                 && own.span.start < span.end
         });
-        let has_same_queue = |wait: &&Wait| {
+        let excuse = |wait: &Wait| {
             let waiting = wait.span.start.saturating_sub(QUEUE_FALLBACK_PERIOD)..served;
             // Waiters race after a holder has crashed (docs/reference/limits.md).
             let has_crashed_holder = history.grants.iter().any(|grant| {
@@ -49,16 +49,15 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
                         .get(&grant.process)
                         .is_some_and(|exit| exit.is_killed && grant.span.contains(&exit.at))
             });
-            !has_crashed_holder
-                && !may_move_queue(history, &wait.span)
-                && Health::of_all(history).reaches(queue_keeper(history, wait.span.start), &waiting)
-                && Health::of_host(history, wait.host).is_healthy(&waiting)
+            let keeper = queue_keeper(history, wait.span.start);
+            first_excuse! { ProcessEnded if has_crashed_holder, VoterChange if may_move_queue(history, &wait.span) }
+                .or_else(|| Health::of_all(history).excuse_unless(|health| health.reaches(keeper, &waiting)))
+                .or_else(|| Health::of_host(history, wait.host).excuse(&waiting))
         };
 
-        for wait in earlier.filter(has_same_queue) {
-            verdict.check(Oracle::Order, history.while_alive(wait.process, &wait.span).end <= served, || {
-                format!("{own:?} has passed {wait:?}")
-            });
+        for wait in earlier {
+            let is_kept = history.while_alive(wait.process, &wait.span).end <= served;
+            verdict.judge(Oracle::Order, excuse(wait), is_kept, || format!("{own:?} has passed {wait:?}"));
         }
     }
 }
@@ -102,11 +101,10 @@ pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
             let due =
                 began.max(wait.span.start + known) + if history.is_set { known } else { Duration::ZERO };
             let around = began.saturating_sub(if history.is_set { 2 * known } else { known })..due;
-            if due < history.while_alive(wait.process, &wait.span).end.min(history.ended)
-                && is_undisturbed(history, &around)
-            {
+            if due < history.while_alive(wait.process, &wait.span).end.min(history.ended) {
                 let ended = history.while_alive(tenure.process, &tenure.span).end;
-                verdict.check(Oracle::Priority, is_preferred(tenure.process) || ended < due, || {
+                let is_kept = is_preferred(tenure.process) || ended < due;
+                verdict.judge(Oracle::Priority, disturbance(history, &around), is_kept, || {
                     format!("{tenure:?}, although {wait:?}")
                 });
             }
@@ -114,10 +112,13 @@ pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
     }
 }
 
-fn is_undisturbed(history: &History, span: &Span) -> bool {
-    Health::of_all(history).is_healthy(span)
-        && !health::has_kill_or_shutdown(history, span, |_| history.is_set)
-        && !history.switchovers().any(|(switchover, _)| overlap(&switchover.span, span))
+fn disturbance(history: &History, span: &Span) -> Option<Excuse> {
+    Health::of_all(history).excuse(span).or_else(|| {
+        first_excuse! {
+            ProcessEnded if health::has_kill_or_shutdown(history, span, |_| history.is_set),
+            Operator if history.switchovers().any(|(switchover, _)| overlap(&switchover.span, span)),
+        }
+    })
 }
 
 pub(super) fn switchovers(history: &History, verdict: &mut Verdict) {
@@ -126,13 +127,12 @@ pub(super) fn switchovers(history: &History, verdict: &mut Verdict) {
         let Some(next) = history.tenures_of(NAME).find(|tenure| tenure.term > term) else {
             continue;
         };
-        if Health::of_all(history).is_healthy(&switchover.span)
-            && !health::has_kill_or_shutdown(history, &switchover.span, |_| true)
-        {
-            verdict.check(Oracle::Switchover, next.host == to_host, || {
-                format!("{switchover:?} led to {next:?}")
-            });
-        }
+        let has_ended = health::has_kill_or_shutdown(history, &switchover.span, |_| true);
+        let excuse =
+            Health::of_all(history).excuse(&switchover.span).or(first_excuse! { ProcessEnded if has_ended });
+        verdict.judge(Oracle::Switchover, excuse, next.host == to_host, || {
+            format!("{switchover:?} led to {next:?}")
+        });
     }
 }
 
@@ -140,12 +140,12 @@ pub(super) fn switchovers(history: &History, verdict: &mut Verdict) {
 pub(super) fn shares(history: &History, verdict: &mut Verdict) {
     let priorities: BTreeSet<_> = history.priorities.values().collect();
     let settling = history.ended.saturating_sub(2 * FINAL_STABLE_PERIOD)..history.ended;
-    if !history.is_set
-        || priorities.len() != 1
-        || history.switchovers().next().is_some()
-        || !history.pauses.is_empty()
-        || history.has_moved_by(history.ended) && !Health::of_all(history).is_healthy(&settling)
-    {
+    let excuse = first_excuse! {
+        Priorities if priorities.len() != 1,
+        Operator if history.switchovers().next().is_some() || !history.pauses.is_empty(),
+        MovedAddress if history.has_moved_by(history.ended) && !Health::of_all(history).is_healthy(&settling),
+    };
+    if !history.is_set || verdict.is_excused(Oracle::Shares, excuse) {
         return;
     }
     let members = history.priorities.keys().filter(|process| !history.exits.contains_key(process));

@@ -6,15 +6,15 @@ use quorate_proto::default_fence_margin;
 
 use super::gaps::HANDOVER_LIMIT;
 use super::health::{self, Health};
-use super::moves::{may_look_restored, shares_voters_with_rival};
-use super::{Oracle, Verdict};
+use super::moves::{may_follow, may_look_restored, shares_voters_with_rival};
+use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::faults::Fault;
 use crate::history::{Grant, History, Tenure};
 use crate::network::LinkFault;
 use crate::time::{TTL, length, overlap, steps};
 
 /// Work has to stop so long after its last renewal was sent, at the default TTL.
-pub(super) const RENEWAL_WINDOW: Duration = Duration::from_millis(6400);
+const RENEWAL_WINDOW: Duration = Duration::from_millis(6400);
 /// A holder survives a restart of its only voter that takes so long, at the default TTL.
 const BRIEF_RESTART: Duration = Duration::from_millis(3500);
 /// A voter's error is shown for so long after other requests have succeeded.
@@ -26,10 +26,7 @@ pub(super) fn leases_are_kept(history: &History, verdict: &mut Verdict) {
     for tenure in &history.tenures {
         let held =
             history.while_alive(tenure.process, &(tenure.span.start..tenure.stopping_at.min(history.ended)));
-        if must_hold(history, tenure, held.end)
-            && !may_look_restored(history, tenure, held.end)
-            && !shares_voters_with_rival(history, tenure)
-        {
+        if !verdict.is_excused(Oracle::LeaseKept, excuse_for_loss(history, tenure, held.end)) {
             let is_bystander = history.has_moved_by(held.end)
                 && !Health::of_host(history, tenure.host)
                     .faults()
@@ -37,26 +34,48 @@ pub(super) fn leases_are_kept(history: &History, verdict: &mut Verdict) {
             let oracle = if is_bystander { Oracle::Unmoved } else { Oracle::LeaseKept };
             verdict.check(oracle, tenure.loss.is_none(), || format!("{tenure:?}"));
         }
-        verdict.lost_leases.count(tenure.loss.is_some());
-        let second = history.scaled(Duration::from_secs(1));
-        for at in
-            steps(held, second).filter(|&at| !Health::of_all(history).reaches_all_voters(&(at..at + second)))
-        {
-            verdict.checked_seconds.count(must_hold(history, tenure, at));
+        // The lease could have been lost at any earlier time, too.
+        for at in steps(held, history.ttl / 5).skip(1) {
+            verdict.is_excused(Oracle::LeaseKept, excuse_for_loss(history, tenure, at));
         }
     }
 }
 
-/// Whether a loss at this instant would break the promise.
-fn must_hold(history: &History, tenure: &Tenure, at: Duration) -> bool {
+/// Why a loss at this instant would not break the promise.
+fn excuse_for_loss(history: &History, tenure: &Tenure, at: Duration) -> Option<Excuse> {
     let window = at.saturating_sub(history.scaled(RENEWAL_WINDOW))..at;
+    let holder = Health::of_host(history, tenure.host);
     let is_stranded = |grant: &Grant| {
         grant.process != tenure.process && health::is_stranded(history, grant, tenure.process, &window)
     };
-    Health::of_host(history, tenure.host).has_free_majority(&tenure.name, &window, is_stranded)
-        && !health::has_no_spare_yet(history, tenure)
-        || Health::of_host(history, tenure.host).is_only_slow(&(window.start.saturating_sub(history.ttl)..at))
-        || must_recover(history, tenure, at)
+    let fault = holder.excuse(&window).or_else(|| {
+        first_excuse! {
+            StrandedGrant if !holder.has_free_majority(&tenure.name, &window, is_stranded),
+            NoSpareYet if health::has_no_spare_yet(history, tenure),
+        }
+    });
+    let fault = fault.filter(|_| {
+        !holder.is_only_slow(&(window.start.saturating_sub(history.ttl)..at))
+            && !must_recover(history, tenure, at)
+    });
+
+    // The holder at a single voter keeps its lease although its address has moved, until it has to follow.
+    let must_stay = history.present_voters.len() == 1
+        && history.has_moved_by(at)
+        && holder.apart_from_moves().is_healthy(&window);
+    let fault = fault.and_then(|fault| {
+        if must_stay {
+            first_excuse! { Following if may_follow(history, tenure, at) }
+        } else {
+            Some(fault)
+        }
+    });
+    fault.or_else(|| {
+        first_excuse! {
+            TakenForBackup if may_look_restored(history, tenure, at),
+            TwoLeaders if shares_voters_with_rival(history, tenure),
+        }
+    })
 }
 
 /// Whether the only recent fault is one brief restart of the only voter, after the lease had begun, and the
@@ -90,10 +109,13 @@ pub(super) fn releases(history: &History, verdict: &mut Verdict) {
         let is_slow = !owner.is_healthy(&(held.start.saturating_sub(limit)..held.start));
         let attempted = if is_slow { held.start + history.ttl * 3 / 4 } else { held.start };
         let unused = used.unwrap_or_default().max(attempted)..held.end;
-        let mut starts = steps(unused, history.ttl / 100);
-        if let Some(start) =
-            starts.find(|&start| owner.reaches(grant.voter, &(start..held.end.min(start + limit))))
-        {
+        let mut starts = steps(unused, history.ttl / 100).peekable();
+        let excuse = |start: Duration| {
+            owner.excuse_unless(|health| health.reaches(grant.voter, &(start..held.end.min(start + limit))))
+        };
+        let Some(&first) = starts.peek() else { continue };
+        verdict.is_excused(Oracle::Release, excuse(first).or(first_excuse! { Fault if is_slow }));
+        if let Some(start) = starts.find(|&start| excuse(start).is_none()) {
             verdict.check(Oracle::Release, held.end <= start + limit, || {
                 format!("in reach from {start:?}: {grant:?}")
             });
@@ -110,11 +132,12 @@ pub(super) fn last_releases(history: &History, verdict: &mut Verdict) {
         let owner = Health::of_host(history, tenure.host);
         let is_reset = |fault| matches!(fault, Fault::Link(_, LinkFault::Reset) | Fault::Shutdown(_));
         let later = trying.start + EXIT_TIMEOUT / 2..trying.end;
+        let excuse = owner.excuse_unless(|health| {
+            health.faults_affecting(&trying).all(is_reset)
+                && !health.faults().any(|(span, _)| overlap(span, &later))
+        });
 
-        if trying.end < history.ended
-            && owner.faults_affecting(&trying).all(is_reset)
-            && !owner.faults().any(|(span, _)| overlap(span, &later))
-        {
+        if trying.end < history.ended && !verdict.is_excused(Oracle::Release, excuse) {
             let is_left = |grant: &Grant| {
                 grant.process == tenure.process
                     && grant.span.start < trying.start
@@ -139,9 +162,11 @@ pub(super) fn crash_releases(history: &History, verdict: &mut Verdict) {
             .tenures
             .iter()
             .any(|tenure| tenure.process == restart.dead_process && due < tenure.promised_until);
-        let is_running = history.while_alive(restart.process, &releasing).end == due && due < history.ended;
+        let is_running = history.while_alive(restart.process, &releasing).end == due;
+        let excuse = first_excuse! { ProcessEnded if !is_running }
+            .or_else(|| Health::of_host(history, restart.host).excuse(&releasing));
 
-        if has_lease && is_running && Health::of_host(history, restart.host).is_healthy(&releasing) {
+        if has_lease && due < history.ended && !verdict.is_excused(Oracle::CrashRelease, excuse) {
             let voters = history.present_voters.clone();
             let is_held =
                 |&voter: &usize| grants().any(|grant| grant.voter == voter && grant.span.contains(&due));
@@ -156,11 +181,10 @@ pub(super) fn crash_releases(history: &History, verdict: &mut Verdict) {
 pub(super) fn no_leaked_tasks(history: &History, verdict: &mut Verdict) {
     for (process, &tasks) in &history.leaked_tasks {
         let ended = history.exits[process].at;
-        if Health::of_all(history).apart_from_moves().is_healthy(&(ended.saturating_sub(TTL)..ended)) {
-            verdict.check(Oracle::NoLeftovers, tasks == 0, || {
-                format!("process {process} had {tasks} tasks at {ended:?}")
-            });
-        }
+        let excuse = Health::of_all(history).apart_from_moves().excuse(&(ended.saturating_sub(TTL)..ended));
+        verdict.judge(Oracle::NoLeftovers, excuse, tasks == 0, || {
+            format!("process {process} had {tasks} tasks at {ended:?}")
+        });
     }
 }
 
@@ -168,10 +192,12 @@ pub(super) fn no_false_voter_errors(history: &History, verdict: &mut Verdict) {
     for (at, host, voter, error) in &history.voter_reports {
         // A fault may have begun earlier in the same millisecond.
         let recently = at.saturating_sub(history.scaled(ERROR_RETENTION))..*at + Duration::from_millis(1);
-        if history.present_voters.contains(voter)
-            && Health::of_host(history, *host).reaches(*voter, &recently)
-        {
-            verdict.check(Oracle::NoBlame, error.is_none(), || format!("voter {voter} at {at:?}: {error:?}"));
+        if history.present_voters.contains(voter) {
+            let excuse =
+                Health::of_host(history, *host).excuse_unless(|health| health.reaches(*voter, &recently));
+            verdict.judge(Oracle::NoBlame, excuse, error.is_none(), || {
+                format!("voter {voter} at {at:?}: {error:?}")
+            });
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::health::{self, Health};
-use super::{Oracle, Verdict};
+use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::history::{History, Release, Tenure};
 use crate::time::{Span, TTL};
 use crate::workloads::rollouts::{Behavior, MAX_BACK_OFF, MIN_READY};
@@ -26,7 +26,7 @@ pub(super) fn readiness(history: &History, verdict: &mut Verdict) {
         });
         let proven: Vec<_> = proofs.filter_map(|tenure| tenure.revision).collect();
         if !proven.is_empty() {
-            verdict.check(Oracle::BrokenRevision, proven.contains(&revision), || {
+            verdict.judge(Oracle::BrokenRevision, None, proven.contains(&revision), || {
                 format!("a pod of revision {revision} was Ready at {at:?} without a proof")
             });
         }
@@ -37,17 +37,23 @@ pub(super) fn readiness(history: &History, verdict: &mut Verdict) {
 pub(super) fn releases(history: &History, verdict: &mut Verdict) {
     for (index, pair) in history.releases.windows(2).enumerate() {
         let [before, release] = pair else { continue };
-        if !before.behavior.works() || before.completed.is_none() || release.may_delete_all_pods {
-            continue;
-        }
-        let span = release.span.start..release.span.end.min(history.ended);
         let is_new = history.releases[..=index].iter().all(|earlier| earlier.revision != release.revision);
-        match release.behavior {
-            Behavior::ReadyAfter(start) if is_new => {
-                check_good(history, release, ROLLOUT_LIMIT + start, verdict);
-            }
-            Behavior::ReadyAfter(_) => {}
-            _ => check_broken(history, release, &span, verdict),
+        let is_good = release.behavior.works();
+        let excuse = first_excuse! {
+            MixedReleases if !before.behavior.works() || before.completed.is_none() || is_good && !is_new,
+            NoSurge if release.may_delete_all_pods,
+        };
+        if excuse.is_some() {
+            verdict.is_excused(if is_good { Oracle::Rollout } else { Oracle::BrokenRevision }, excuse);
+        } else if let Behavior::ReadyAfter(start) = release.behavior {
+            check_good(history, release, ROLLOUT_LIMIT + start, verdict);
+        } else {
+            check_broken(
+                history,
+                release,
+                &(release.span.start..release.span.end.min(history.ended)),
+                verdict,
+            );
         }
     }
 }
@@ -55,9 +61,11 @@ pub(super) fn releases(history: &History, verdict: &mut Verdict) {
 fn check_good(history: &History, release: &Release, limit: Duration, verdict: &mut Verdict) {
     let due = release.span.start + limit;
     let span = release.span.start..release.completed.unwrap_or(due).min(due);
-    if span.end <= release.span.end.min(history.ended) && is_undisturbed(history, &span) {
+    if span.end <= release.span.end.min(history.ended) {
         let is_kept = !release.was_retried && release.completed.is_some_and(|at| at <= due);
-        verdict.check(Oracle::Rollout, is_kept, || format!("not complete by {due:?}: {release:?}"));
+        verdict.judge(Oracle::Rollout, disturbance(history, &span), is_kept, || {
+            format!("not complete by {due:?}: {release:?}")
+        });
     }
 }
 
@@ -67,12 +75,13 @@ fn check_broken(history: &History, release: &Release, span: &Span, verdict: &mut
     let is_first_free = own.first().is_some_and(|first| !interrupts_ready_work(history, first));
     let trials = own.len() - usize::from(is_first_free);
     // Work that a stall has kept alive has proven its revision.
-    if !Health::of_all(history).has_stall(&(Duration::ZERO..span.end)) || !has_ready_pod(history, release) {
-        verdict.check(Oracle::BrokenRevision, release.has_good_pod, || format!("no good pod: {release:?}"));
-    }
-    if is_undisturbed(history, span) {
-        verdict.check(Oracle::BrokenRevision, trials <= 1, || format!("{trials} trials: {release:?}"));
-    }
+    let has_stall = Health::of_all(history).has_stall(&(Duration::ZERO..span.end));
+    let stall = first_excuse! { Stall if has_stall && has_ready_pod(history, release) };
+    verdict
+        .judge(Oracle::BrokenRevision, stall, release.has_good_pod, || format!("no good pod: {release:?}"));
+    verdict.judge(Oracle::BrokenRevision, disturbance(history, span), trials <= 1, || {
+        format!("{trials} trials: {release:?}")
+    });
 }
 
 /// Else the trial does not count.
@@ -88,14 +97,15 @@ fn interrupts_ready_work(history: &History, trial: &Tenure) -> bool {
 pub(super) fn outcome(history: &History, verdict: &mut Verdict) {
     let Some(release) = history.releases.last() else { return };
     let oracle = if release.behavior.works() { Oracle::Rollout } else { Oracle::BrokenRevision };
-    verdict.check(oracle, history.is_rollout_settled(), || format!("in the end: {release:?}"));
+    verdict.judge(oracle, None, history.is_rollout_settled(), || format!("in the end: {release:?}"));
 }
 
 fn has_ready_pod(history: &History, release: &Release) -> bool {
     history.ready_pods.iter().any(|&(_, revision)| revision == release.revision)
 }
 
-fn is_undisturbed(history: &History, span: &Span) -> bool {
+fn disturbance(history: &History, span: &Span) -> Option<Excuse> {
     let around = span.start.saturating_sub(CRASH_RECOVERY_TIME)..span.end;
-    Health::of_all(history).is_healthy(&around) && !health::has_kill_or_shutdown(history, &around, |_| true)
+    let has_ended = health::has_kill_or_shutdown(history, &around, |_| true);
+    Health::of_all(history).excuse(&around).or(first_excuse! { ProcessEnded if has_ended })
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_proto::default_fence_margin;
 
 use super::health::Health;
-use super::{Oracle, Verdict};
+use super::{Oracle, Verdict, first_excuse};
 use crate::faults::{Fault, RestartData};
 use crate::history::{Grant, History, Notice, Tenure};
 use crate::time::{NEVER, Span, overlap};
@@ -16,7 +16,12 @@ pub(crate) const STOP_GRACE: Duration = Duration::from_secs(3);
 
 pub(super) fn one_holder(history: &History, verdict: &mut Verdict) {
     for (next, earlier) in successions(history) {
-        // `moves::one_server` judges the holders on another server.
+        let Some(&last) = earlier.last() else { continue };
+        let excuse = first_excuse! {
+            OtherServer if history.are_apart(last, next),
+            Stall if next.span.start < history.while_alive(last.process, &last.span).end,
+        };
+        verdict.is_excused(Oracle::OneHolder, excuse);
         let Some(before) = earlier.into_iter().rfind(|before| !history.are_apart(before, next)) else {
             continue;
         };
@@ -63,11 +68,12 @@ pub(super) fn validity(history: &History, verdict: &mut Verdict) {
         let needed = match promise.notice {
             Notice::None => promise.span.clone(),
             Notice::MayWork => at..promise.span.end.max(grace.end),
-            Notice::Lapsed if Health::of_host(history, tenure.host).has_stall(&grace) => continue,
-            Notice::Lapsed => grace,
+            Notice::Lapsed => grace.clone(),
         };
-        verdict.check(
+        let health = Health::of_host(history, tenure.host);
+        verdict.judge(
             Oracle::Validity,
+            first_excuse! { Stall if promise.notice == Notice::Lapsed && health.has_stall(&grace) },
             is_granted_by_majority(history, &tenure.name, tenure.process, &needed),
             || format!("the voters have not granted {needed:?} ({:?}) to {tenure:?}", promise.notice),
         );
@@ -90,7 +96,7 @@ pub(super) fn is_granted_by_majority(history: &History, name: &str, process: usi
 
 pub(super) fn pauses(history: &History, verdict: &mut Verdict) {
     for pause in &history.pauses {
-        let Some(mut guaranteed) = pause.guaranteed.clone() else { continue };
+        let Some(mut guaranteed) = pause.guaranteed.clone().filter(|span| !span.is_empty()) else { continue };
         // The limit: a pause that only dead or emptied voters had.
         for (span, fault) in history.faults.iter().filter(|(span, _)| overlap(span, &pause.possible)) {
             let loses_data = matches!(fault, Fault::VoterRestart(_, RestartData::Older | RestartData::Lost));
@@ -98,6 +104,8 @@ pub(super) fn pauses(history: &History, verdict: &mut Verdict) {
                 guaranteed.end = guaranteed.end.min(span.end);
             }
         }
+        let is_shortened = pause.guaranteed.as_ref() != Some(&guaranteed);
+        verdict.is_excused(Oracle::Pause, first_excuse! { LostData if is_shortened });
         if guaranteed.is_empty() {
             continue;
         }

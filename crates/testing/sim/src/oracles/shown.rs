@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::health::Health;
 use super::safety::{STOP_GRACE, is_granted_by_majority};
-use super::{Oracle, Verdict};
+use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::history::{Grant, History, Sample, Tenure};
 use crate::workloads::NAME;
 
@@ -14,20 +14,23 @@ const LEADER_DISCOVERY_TIME: Duration = Duration::from_secs(3);
 
 pub(super) fn samples(history: &History, verdict: &mut Verdict) {
     for sample in &history.samples {
-        let latest = history.tenures.iter().filter(|tenure| tenure.span.start < sample.at);
+        let begun = history.tenures.iter().filter(|tenure| tenure.span.start < sample.at);
         // `moves::one_server` judges the holders on another server.
         let own = history.tenures.iter().rfind(|tenure| {
             tenure.process == sample.process
                 && (tenure.span.start < sample.at || Some(tenure.term) == sample.term)
         });
-        let latest = latest.filter(|tenure| {
+        let latest = begun.clone().filter(|tenure| {
             own.is_none_or(|own| {
                 own.span.end < sample.at && Some(own.term) != sample.term || !history.are_apart(own, tenure)
             })
         });
         let latest = latest.max_by_key(|tenure| tenure.term);
-        let error =
-            false_positive(history, sample, latest).or_else(|| false_negative(history, sample, latest?));
+        let is_hidden = begun.map(|tenure| tenure.term).max() != latest.map(|tenure| tenure.term);
+        let unsettled = latest.and_then(|latest| excuse_for_lag(history, sample, latest));
+        verdict.is_excused(Oracle::Shown, first_excuse! { OtherServer if is_hidden }.or(unsettled));
+        let error = false_positive(history, sample, latest)
+            .or_else(|| false_negative(history, sample, latest?, unsettled.is_none()));
         verdict.check(Oracle::Shown, error.is_none(), || {
             format!("{}: {sample:?}, with {latest:?}", error.unwrap_or_default())
         });
@@ -68,16 +71,25 @@ fn voters_renewed(history: &History, sample: &Sample) -> usize {
     (0..history.present_voters.end).filter(|&voter| history.grants_at(NAME, voter).any(lasts)).count()
 }
 
-fn false_negative(history: &History, sample: &Sample, latest: &Tenure) -> Option<&'static str> {
+/// After a fault, a standby may not know the leader, and a sidecar's lease may be in jeopardy between two acts.
+fn excuse_for_lag(history: &History, sample: &Sample, latest: &Tenure) -> Option<Excuse> {
+    let recently = sample.at.saturating_sub(history.ttl)..sample.at;
+    [latest.host, sample.host].into_iter().find_map(|host| {
+        Health::of_host(history, host).excuse_unless(|health| health.reaches_all_voters(&recently))
+    })
+}
+
+fn false_negative(
+    history: &History,
+    sample: &Sample,
+    latest: &Tenure,
+    is_settled: bool,
+) -> Option<&'static str> {
     if latest.last_act? <= sample.at {
         return None;
     }
 
     let is_own = latest.process == sample.process;
-    let recently = sample.at.saturating_sub(history.ttl)..sample.at;
-    // A sidecar's lease may be in jeopardy between two acts.
-    let is_healthy = |host| Health::of_host(history, host).reaches_all_voters(&recently);
-    let is_settled = is_healthy(latest.host) && is_healthy(sample.host);
     let known_since = sample.at.saturating_sub(history.scaled(LEADER_DISCOVERY_TIME));
     let has_polled = latest.span.start < known_since
         && history.waits.iter().any(|wait| {
