@@ -1,9 +1,10 @@
 //! Follows what the voters store, so that oracles need not take a holder's word for it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use crate::addresses::Side;
-use crate::history::Grant;
+use crate::history::{FollowerReset, Grant, History};
 use crate::network::Route;
 use crate::time::{self, NEVER};
 use crate::voter::Voter;
@@ -27,6 +28,10 @@ pub(crate) struct GrantTracker {
     open: BTreeMap<usize, HeldRecord>,
     /// The records that a voter's spare server has copied. The spare has not granted those.
     copied: Vec<(usize, HeldRecord)>,
+    /// The instance of the memory on each server of each voter.
+    instances: BTreeMap<(usize, Side), Vec<u8>>,
+    /// For each process and voter, the server of its last request, and when it came there from the other one.
+    arrivals: BTreeMap<(usize, usize), (Side, Option<Duration>)>,
 }
 
 impl HeldRecord {
@@ -44,6 +49,8 @@ impl GrantTracker {
             owners: BTreeMap::new(),
             open: BTreeMap::new(),
             copied: Vec::new(),
+            instances: BTreeMap::new(),
+            arrivals: BTreeMap::new(),
         }
     }
 
@@ -58,6 +65,26 @@ impl GrantTracker {
     pub(crate) fn ignore_copied(&mut self, voter: usize, spare: &Voter) {
         let records = self.held_records(spare);
         self.copied.extend(records.into_iter().map(|record| (voter, record)));
+        self.instances.extend(spare.instance().map(|instance| ((voter, Side::Spare), instance.to_vec())));
+    }
+
+    /// To be called after each request on this route.
+    pub(crate) fn record_reset(&mut self, history: &mut History, route: Route, voter: &Voter) {
+        let (side, arrived) = self.arrivals.entry((route.process, route.voter)).or_insert((route.side, None));
+        if std::mem::replace(side, route.side) != route.side {
+            *arrived = Some(time::now());
+        }
+        let Some(instance) = voter.instance() else { return };
+        let before = self.instances.insert((route.voter, route.side), instance.to_vec());
+        if before.is_some_and(|before| before != instance[..])
+            && arrived.is_some_and(|at| time::now() < at + history.ttl)
+        {
+            history.follower_resets.push(FollowerReset {
+                at: time::now(),
+                voter: route.voter,
+                side: route.side,
+            });
+        }
     }
 
     /// To be called after each request on this route.

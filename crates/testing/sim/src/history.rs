@@ -30,6 +30,8 @@ pub struct History {
     pub(crate) trust: TrustServers,
     /// When each server of each voter has last run a command.
     pub(crate) last_requests: BTreeMap<(usize, Side), Duration>,
+    /// The memories that a process has given up, soon after it came from the voter's other server.
+    pub(crate) follower_resets: Vec<FollowerReset>,
     /// The longest one without a fault.
     pub(crate) round_trip: Duration,
     /// The longest time that work takes to stop.
@@ -137,6 +139,14 @@ pub(crate) struct Grant {
     pub(crate) renewals: Vec<Duration>,
     /// Its own process has ended it.
     pub(crate) is_released: bool,
+}
+
+/// A process that has changed servers has begun a new memory on its new server.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FollowerReset {
+    pub(crate) at: Duration,
+    pub(crate) voter: usize,
+    pub(crate) side: Side,
 }
 
 /// A holder was told that nobody else can lead in this span.

@@ -96,6 +96,11 @@ impl Voter {
         self.server.lock().unwrap().keyspace.field(b"quorate:memory", format!("={name}").as_bytes()).cloned()
     }
 
+    /// What tells this memory from an earlier or a later one.
+    pub(crate) fn instance(&self) -> Option<Bytes> {
+        self.server.lock().unwrap().keyspace.field(b"quorate:memory", b":instance").cloned()
+    }
+
     fn add_client(&mut self, output: mpsc::UnboundedSender<Reply>) -> u64 {
         self.last_client += 1;
         self.server

@@ -251,7 +251,9 @@ impl World {
         tokio::spawn(voter::serve(Arc::clone(self.server(route.voter, route.side)), server, move || {
             let voter = self.server(route.voter, route.side).lock().unwrap();
             self.history().last_requests.insert((route.voter, route.side), time::now());
-            self.grants.lock().unwrap().update(&mut self.history().grants, route, &voter);
+            let mut tracker = self.grants.lock().unwrap();
+            tracker.update(&mut self.history().grants, route, &voter);
+            tracker.record_reset(&mut self.history(), route, &voter);
         }));
         Ok(Box::new(client))
     }

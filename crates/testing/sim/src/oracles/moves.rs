@@ -8,7 +8,7 @@ use super::health::Health;
 use super::safety::{has_ended_by, successions};
 use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::addresses::Side;
-use crate::history::{Grant, History, Tenure};
+use crate::history::{History, Tenure};
 use crate::process::max_clock_skew;
 use crate::time::{Span, overlap, steps};
 
@@ -120,12 +120,15 @@ pub(super) fn shares_voters_with_rival(history: &History, tenure: &Tenure) -> bo
     history.present_voters.len() > 1 && history.tenures_of(&tenure.name).any(is_rival)
 }
 
-/// A process that has seen later versions in the other copy of a trusted memory takes this copy for a backup.
+/// A follower that has seen later versions in the other copy of a trusted memory takes this copy for a backup.
+/// That stops the holders which were there, within a TTL.
 pub(super) fn may_look_restored(history: &History, tenure: &Tenure, at: Duration) -> bool {
-    let is_later = |grant: &Grant| {
-        Some(grant.side.other()) == history.side_of(tenure, 0) && history.has_moved_by(grant.renewed_by(at))
-    };
-    history.trust != TrustServers::None && history.grants.iter().any(is_later)
+    history.trust != TrustServers::None
+        && history.follower_resets.iter().any(|reset| {
+            history.side_of(tenure, reset.voter) == Some(reset.side)
+                && tenure.span.start < reset.at + history.round_trip
+                && (reset.at..reset.at + history.ttl).contains(&at)
+        })
 }
 
 /// Whether the move has lasted, or another process holds a name there that this process wants, too.

@@ -3,6 +3,7 @@
 use quorate_sim::oracles::Oracle;
 
 use super::*;
+use crate::planted::assert_fails_only_with_bug;
 
 /// The next check, and the renewal that finds the lease lost.
 const CATCH_UP_TIME: Duration = Duration::from_secs(7);
@@ -67,6 +68,30 @@ fn holder_on_former_server_does_not_survive_its_restart() {
     });
     let losses: Vec<_> = history.tenures.iter().map(|tenure| tenure.loss.is_some()).collect();
     assert_eq!(losses, [true, false]);
+}
+
+/// The planted bug refuses a renewal three TTLs after the holder has followed.
+#[test]
+fn oracle_detects_loss_long_after_following_to_trusted_copy() {
+    assert_fails_only_with_bug(Oracle::LeaseKept, |has_bug| {
+        run_with_voters(1, async |world| {
+            world.trust_data();
+            leader_and_standbys(world, 0).await;
+            promote_replica(world);
+            move_address(world, None, NEVER);
+            sleep(TTL).await;
+            candidate(world, 1);
+            while holders(world).len() < 2 {
+                sleep(SECOND).await;
+            }
+            sleep(3 * TTL).await;
+            if has_bug {
+                world.plant_bug("if record.holder ~= ballot or record.released then", "if true then");
+                Fault::ScriptFlush(0).inject(world, MS);
+            }
+            sleep(TTL).await;
+        })
+    });
 }
 
 #[test]
