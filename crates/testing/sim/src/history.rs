@@ -46,8 +46,8 @@ pub struct History {
     pub last_metrics: BTreeMap<usize, String>,
     /// The restarts that have found a noted ballot.
     pub crash_restarts: Vec<CrashRestart>,
-    /// The pods that a rollout has deleted, by the number of their process.
-    pub(crate) replaced: BTreeMap<usize, DeletedPod>,
+    /// When a rollout has deleted a pod, by the number of their process.
+    pub(crate) replaced: BTreeMap<usize, Duration>,
     /// When a container has started, and its revision.
     pub(crate) pod_starts: Vec<(Duration, usize)>,
     pub(crate) job_starts: Vec<JobStart>,
@@ -205,13 +205,6 @@ pub(crate) struct Release {
     pub(crate) has_good_pod: bool,
     /// By the strategy, before a new one is Ready.
     pub(crate) may_delete_all_pods: bool,
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct DeletedPod {
-    pub(crate) at: Duration,
-    pub(crate) host: usize,
-    pub(crate) revision: usize,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -11,7 +11,10 @@ use super::change_log::ChangeLog;
 use super::entry::SteeringEntry;
 use super::handover_limit::{Handover, MAX_CONCURRENT_HANDOVERS};
 use super::propagation::RequestPropagationWait;
-use super::rule::{Contenders, HandoverDelay, HandoverReason, Placement, PlacementInputs, decide_placement};
+use super::rule::{
+    Contenders, HandoverDelay, HandoverReason, Placement, PlacementInputs, SWITCHOVER_DELAY_TTL_DIVISOR,
+    decide_placement,
+};
 use crate::operator_requests::Switchover;
 use crate::operator_requests::known::KnownRequests;
 use crate::roster::{CandidateStatus, Roster};
@@ -125,12 +128,14 @@ impl Decision<'_> {
         let switchover = switchover.filter(|request| {
             leads.is_none_or(|term| term <= request.term) && entry.seen_terms.last_established <= request.term
         });
-        // If the leader has crashed, the switchover's target may have died with it. Wait for the target only
-        // if an operator chose it.
+        // If the leader has crashed, the switchover's target may have died with it. And a target that has not
+        // come in its time, as in an outage, may have been deleted meanwhile. Wait for such a target only if an
+        // operator chose it.
+        let is_overdue = entry.seen_terms.time_since_end(now) >= ttl / SWITCHOVER_DELAY_TTL_DIVISOR;
         let switchover = switchover.filter(|request| {
             request.cause.is_none()
                 || request.to == self.inputs.me.id
-                || entry.seen_terms.last_abandoned != Some(request.term)
+                || entry.seen_terms.last_abandoned != Some(request.term) && !is_overdue
         });
 
         let follows_own_crash = handle.view().steering.follows_own_crash();

@@ -23,7 +23,7 @@ const MAX_PRIORITY_LEVELS: u32 = 4;
 /// ends before a lower priority campaigns.
 const OWN_CRASH_DELAY_TTL_DIVISOR: u32 = 10;
 /// A free election is left to the target of a switchover for the TTL divided by this value.
-const SWITCHOVER_DELAY_TTL_DIVISOR: u32 = 2;
+pub(super) const SWITCHOVER_DELAY_TTL_DIVISOR: u32 = 2;
 /// A candidate of an unproven revision delays its campaign further by the TTL divided by this value. The wait
 /// is bounded, because the published status of a proven candidate outlives its crash.
 const UNPROVEN_DELAY_TTL_DIVISOR: u32 = 2;

@@ -14,6 +14,8 @@ const ATTEMPT_TTL_DIVISOR: u32 = 2;
 pub(crate) struct SeenTerms {
     /// The term that the latest switchover was to end.
     requested: Term,
+    /// Since when the requested term has had no leader, as far as this candidate can see.
+    ended: Option<Moment>,
     /// The term that is seen now, and since when.
     current: Option<(Term, Moment)>,
     /// The last term that was seen for longer than a failed attempt lasts. Its holder has led, or has
@@ -29,7 +31,13 @@ impl SeenTerms {
         if term < self.requested {
             *self = Self::default();
         }
+        self.ended.take_if(|_| term != self.requested);
         self.requested = term;
+    }
+
+    /// For how long the term that the switchover was to end has been over.
+    pub(crate) fn time_since_end(&self, now: Moment) -> Duration {
+        self.ended.map_or(Duration::ZERO, |ended| now.observer_elapsed(ended))
     }
 
     /// Records the term of the observed leader. `is_expiring`: that leader's lease is about to expire.
@@ -37,6 +45,7 @@ impl SeenTerms {
         if seen.is_some() {
             self.last_abandoned = if is_expiring { seen } else { None };
         }
+        self.ended = if seen == Some(self.requested) { None } else { self.ended.or(Some(now)) };
         let same = self.current.filter(|(term, _)| Some(*term) == seen);
         self.current = same.or(seen.map(|term| (term, now)));
         if let Some((term, since)) = self.current

@@ -100,7 +100,8 @@ impl<'a> TenureEnd<'a> {
             let is_chosen = tenure.name == NAME
                 && history.switchovers().any(|(command, _)| command.ended_term == Some(tenure.term));
             if is_chosen { Cause::Switchover } else { Cause::Planned }
-        } else if history.replaced.get(&tenure.process).is_some_and(|pod| pod.at <= tenure.stopping_at) {
+        } else if history.replaced.get(&tenure.process).is_some_and(|&deleted| deleted <= tenure.stopping_at)
+        {
             Cause::Rollout
         } else if tenure.revision.is_some() {
             Cause::Eviction

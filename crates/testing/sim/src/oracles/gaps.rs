@@ -26,8 +26,6 @@ const SUBSCRIBE_TIME: Duration = Duration::from_secs(2);
 const MISSED_NOTIFICATION_DELAY: Duration = Duration::from_secs(15);
 /// For so long only the chosen candidate may take the lease.
 const SWITCHOVER_RESERVATION: Duration = Duration::from_secs(5);
-/// A term that a standby has seen for so long was not a failed attempt.
-const TERM_SETTLE_TIME: Duration = Duration::from_secs(5);
 /// The members of a set have agreed on their shares so long after a change of names, and the wait for a
 /// higher priority is over.
 const NAME_CHANGE_SETTLE_TIME: Duration = Duration::from_secs(10);
@@ -95,7 +93,6 @@ impl Gap<'_> {
     fn check(&self, joined: Duration, verdict: &mut Verdict) {
         let Self { history, name, span, .. } = self;
         let wider_limit = first_excuse! {
-            Fault if self.follows_unseen_trial() || self.awaits_deleted_pod(),
             SetChange if self.has_member_left() || self.has_member_joined(),
         };
         for (oracle, limit) in self.limits() {
@@ -151,12 +148,7 @@ impl Gap<'_> {
         let history = self.history;
         let deferral =
             LOWER_PRIORITY_DELAY * u32::from(history.priorities.values().any(|&priority| priority > 0));
-        let is_reserved = self.follows_unseen_trial() || self.awaits_deleted_pod();
-        let deferral_for_trial = SWITCHOVER_RESERVATION * u32::from(is_reserved);
-        let handover = HANDOVER_LIMIT
-            + deferral
-            + deferral_for_trial
-            + MEMBER_POLL_INTERVAL * u32::from(self.has_member_left());
+        let handover = HANDOVER_LIMIT + deferral + MEMBER_POLL_INTERVAL * u32::from(self.has_member_left());
         let failover = FAILOVER_LIMIT + deferral + TTL * u32::from(self.has_member_joined());
         [(Oracle::Handover, history.scaled(handover)), (Oracle::Failover, history.scaled(failover))]
     }
@@ -176,39 +168,6 @@ impl Gap<'_> {
             self.history.waits.iter().any(|wait| {
                 wait.name == self.name && wait.host != former.host && self.span.contains(&wait.span.start)
             })
-        })
-    }
-
-    /// Whether the last lease was a trial that an outage kept the previous leader from watching. That leader
-    /// cannot tell the trial from a failed attempt, so it leaves the name to the chosen candidate once more.
-    fn follows_unseen_trial(&self) -> bool {
-        let Self { history, name, former, .. } = *self;
-        let Some(trial) = former.filter(|former| former.revision.is_some()) else { return false };
-        let earlier = history.tenures_of(name).take_while(|tenure| tenure.term != trial.term);
-        let Some(before) = earlier.last() else { return false };
-        let was_proven = history
-            .ready_pods
-            .iter()
-            .any(|&(at, revision)| at < trial.span.start && Some(revision) == trial.revision);
-        let watcher = Health::of_host(history, before.host);
-        // The range is empty if the work has failed at once.
-        let mut starts =
-            steps(trial.span.start..self.span.start, history.ttl / 100).chain([trial.span.start]);
-        !was_proven
-            && before.revision != trial.revision
-            && starts.all(|start| !watcher.is_healthy(&(start..start + history.scaled(TERM_SETTLE_TIME))))
-    }
-
-    /// Whether a pod has handed over, and a pod of another revision was deleted while it was cut off. The
-    /// deleted pod cannot withdraw its request for a trial, and looks like one that has yet to reconnect.
-    fn awaits_deleted_pod(&self) -> bool {
-        let Self { history, former, .. } = *self;
-        let Some(former) = former.filter(|one| one.loss.is_none() && !one.is_shutdown) else { return false };
-        history.replaced.values().any(|pod| {
-            let instant = pod.at..pod.at + Duration::from_nanos(1);
-            self.span.contains(&pod.at)
-                && former.revision.is_some_and(|revision| revision != pod.revision)
-                && !Health::of_host(history, pod.host).has_majority(&instant)
         })
     }
 

@@ -17,7 +17,7 @@ use tracing::info;
 
 use self::container::{ProbeResult, Template};
 use super::operator;
-use crate::history::{DeletedPod, Release};
+use crate::history::Release;
 use crate::process::Process;
 use crate::time::{self, NEVER, random_duration_ms};
 use crate::world::World;
@@ -185,8 +185,7 @@ impl Deployment {
             let pod = self.pods.remove(index);
             info!("{} is deleted", pod.template.name);
             if let Some(container) = pod.container {
-                let deleted = DeletedPod { at: time::now(), host: pod.host, revision };
-                self.world.history().replaced.insert(container.number, deleted);
+                self.world.history().replaced.insert(container.number, time::now());
                 container.shutdown.cancel();
             }
         }

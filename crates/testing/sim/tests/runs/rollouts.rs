@@ -174,7 +174,7 @@ fn concurrent_trial_requests_cause_one_trial() {
     }
 }
 
-/// The pod cannot withdraw its request, so the former leader leaves the name to that pod for a while.
+/// The pod cannot withdraw its request, so the former leader has to drop it.
 #[test]
 fn proven_revision_leads_again_after_trial_pod_is_deleted_during_outage() {
     assert_led_by(&[0, 0], async |world| {
@@ -188,6 +188,30 @@ fn proven_revision_leads_again_after_trial_pod_is_deleted_during_outage() {
         deployment.roll_back(0);
         deployment.run(4 * TTL).await;
     });
+}
+
+/// After the outage the old pod may win. The trial has then not been used up.
+#[test]
+fn good_rollout_completes_after_outage_at_start_of_trial() {
+    for is_new_pod_late in [false, true] {
+        let history = run(async |world| {
+            let mut deployment = install_deployment(world, 1, Strategy::Default).await;
+            deployment.roll_out(GOOD);
+            tokio::select! {
+                () = deployment.run(TTL) => panic!("no trial was requested"),
+                _ = world.network.next_request(Links::ALL, "release") => {}
+            }
+            break_links(world, Links::ALL, LinkFault::Reset, TTL);
+            if is_new_pod_late {
+                break_links(world, links(1, None), LinkFault::Reset, TTL + 3 * SECOND);
+            }
+            deployment.run(8 * TTL).await;
+            assert!(deployment.is_rolled_out(), "{:?}", holders(world));
+            assert!(!is_new_pod_late || holders(world) == [0, 0, 1], "{:?}", holders(world));
+        });
+        let verdict = Verdict::of(&history);
+        assert!(verdict.violations.is_empty(), "{verdict:?}");
+    }
 }
 
 #[test]
