@@ -245,13 +245,16 @@ fn excuse_for_no_write(history: &History, leader: &Tenure, span: &Span) -> Optio
     Health::of_host(history, leader.host).excuse(span).or(first_excuse! { ProcessEnded if is_killed })
 }
 
-/// The history of leaderships is gone after a restart, and stays behind after a move.
+/// The history of leaderships is gone after a restart, and stays behind after a move. A majority that stays
+/// healthy still has it.
 fn data_loss(history: &History, span: &Span) -> Option<Excuse> {
-    Health::of_all(history).faults_affecting(span).find_map(|fault| match fault {
+    let all = Health::of_all(history);
+    let loss = all.faults_affecting(span).find_map(|fault| match fault {
         Fault::VoterRestart(..) => Some(Excuse::LostData),
         Fault::AddressMove(_) => Some(Excuse::MovedAddress),
         _ => None,
-    })
+    });
+    loss.filter(|_| !all.is_healthy(span))
 }
 
 /// How often a process that felt a fault has held several voters, or the only one, without beginning its
