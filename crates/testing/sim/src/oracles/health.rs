@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Excuse;
 use crate::faults::Fault;
-use crate::history::{Grant, History, Tenure};
+use crate::history::{Grant, History, Tenure, Wait};
 use crate::network::LinkFault;
 use crate::time::{NEVER, Span, overlap};
 
@@ -213,15 +213,18 @@ fn first_reached(history: &History, voter: usize, started: Duration) -> Duration
     hindrances.fold(asked, |reached, (span, _)| if span.contains(&reached) { span.end } else { reached })
 }
 
-/// When the next wait begins, if `at` this time nobody waits, and nobody holds a lease until its next poll.
+/// When the next wait begins, unless somebody who waits or holds a lease `at` this time stays for its next poll.
 fn start_of_next_candidate(history: &History, at: Duration) -> Option<Duration> {
     let polled = at + history.scaled(POLL_INTERVAL);
-    if history.tenures.iter().any(|tenure| tenure.span.start <= at && tenure.span.end > polled) {
+    let stays = |process, span: &Span| history.while_alive(process, span).contains(&polled);
+    if history.tenures.iter().any(|tenure| stays(tenure.process, &tenure.span)) {
         return None;
     }
     // A process that is shutting down ends its wait at once, without a request.
-    let waits = history.waits.iter().filter(|wait| wait.span.end > at && !wait.span.is_empty());
-    waits.map(|wait| wait.span.start.max(at)).min()
+    let asks = |wait: &&Wait| {
+        if wait.span.start < at { stays(wait.process, &wait.span) } else { !wait.span.is_empty() }
+    };
+    history.waits.iter().filter(asks).map(|wait| wait.span.start.max(at)).min()
 }
 
 /// When the first host runs again, if the hosts of all candidates are stalled `at` this time.

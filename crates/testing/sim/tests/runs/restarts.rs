@@ -120,3 +120,25 @@ fn wait_for_restarted_voter_counts_from_first_try() {
     let verdict = quorate_sim::oracles::Verdict::of(&history);
     assert!(verdict.violations.is_empty(), "{verdict:?}");
 }
+
+/// Seed 17991776140434. The last candidate ends before its next poll, and a release does not start the wait.
+#[test]
+fn wait_for_restarted_voter_does_not_count_from_candidate_that_ends_at_once() {
+    let history = run(async |world| {
+        let leader = leader_and_standbys(world, 0).await;
+        sleep(2 * TTL).await;
+        Fault::VoterRestart(0, RestartData::Lost).inject(world, SECOND);
+        sleep(SECOND + MS).await;
+        break_links(world, links(None, 1), LinkFault::Reset, NEVER);
+        leader.shutdown.cancel();
+        sleep(2 * TTL).await;
+
+        candidate(world, 1);
+        sleep(TTL).await;
+        assert_eq!(holders(world), [0]);
+        sleep(TTL + 2 * SECOND).await;
+        assert_eq!(holders(world), [0, 1]);
+    });
+    let verdict = Verdict::of(&history);
+    assert!(verdict.violations.is_empty(), "{verdict:?}");
+}
