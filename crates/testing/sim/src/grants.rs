@@ -91,6 +91,8 @@ impl GrantTracker {
     pub(crate) fn update(&mut self, grants: &mut Vec<Grant>, route: Route, voter: &Voter) {
         let mut held = self.held_records(voter);
         if route.side == Side::Spare {
+            // Versions begin anew with a new memory, so a later record may equal a copy that is gone.
+            self.copied.retain(|(at, copy)| *at != route.voter || held.contains(copy));
             held.retain(|record| !self.copied.iter().any(|(at, copy)| *at == route.voter && copy == record));
         }
 

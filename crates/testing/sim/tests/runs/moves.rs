@@ -301,3 +301,18 @@ fn stop_of_old_server_ends_wait_for_handover() {
         assert_eq!((holders(world).len(), workers(world)), (2, 1));
     }));
 }
+
+/// Seed 17994060030032. Versions begin anew after a recovery, so one renewal looks like the copied record.
+#[test]
+fn lease_recovered_on_copy_is_valid_at_version_of_copied_record() {
+    let history = run_checked(async |world| {
+        leader_and_standbys(world, 0).await;
+        restart_empty(world, 0);
+        sleep(TTL).await;
+        promote_replica(world);
+        move_address(world, None, NEVER);
+        Fault::VoterRestart(0, RestartData::Kept).inject(world, 100 * MS);
+        sleep(2 * TTL).await;
+    });
+    assert_no_loss(&history);
+}
