@@ -164,7 +164,10 @@ impl<'a> TenureEnd<'a> {
             Cause::LossOrFailure if self.has_expired(history, next) => None,
             Cause::Eviction => self.excuse_for_no_record(history).or_else(|| {
                 let has_ended = has_kill_or_shutdown(history, &watching, |host| host != self.tenure.host);
-                Health::of_all(history).excuse(&watching).or(first_excuse! { ProcessEnded if has_ended })
+                Health::of_all(history).excuse(&watching).or(first_excuse! {
+                    ProcessEnded if has_ended,
+                    MixedReleases if self.is_overtaken_by_release(history),
+                })
             }),
             _ => self.excuse_for_no_record(history),
         };
@@ -224,6 +227,16 @@ impl<'a> TenureEnd<'a> {
             .pod_starts
             .iter()
             .any(|(at, revision)| Some(*revision) == self.tenure.revision && span.contains(at))
+    }
+
+    /// Whether a rollout has deleted a pod so soon after the leader's replacement has started that nobody need
+    /// have seen the replacement.
+    fn is_overtaken_by_release(&self, history: &History) -> bool {
+        history.replaced.values().any(|&deleted| {
+            let unseen = deleted.saturating_sub(HISTORY_READ_TIME).max(self.at);
+            self.has_replacement(history, &(unseen..deleted))
+                && !self.has_replacement(history, &(self.at..unseen))
+        })
     }
 
     /// Whether no voter had the leader's release when `next` began.

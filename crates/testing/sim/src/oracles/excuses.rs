@@ -33,7 +33,7 @@ pub enum Excuse {
     VoterChange,
     /// A job has started too late for the hold of the first run.
     LateStart,
-    /// The release is a rollback, or has begun before a good one was complete.
+    /// The release is a rollback, has begun before a good one was complete, or deletes a leader's replacement.
     MixedReleases,
     /// The Deployment's strategy deletes the only pod first.
     NoSurge,

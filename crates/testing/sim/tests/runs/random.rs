@@ -44,6 +44,12 @@ fn random_run_passes_all_oracles() {
     simulate(&["run", "3", "1"]);
 }
 
+/// A rollout deletes a stopped leader's replacement between two reads of the new leader. No script has that timing.
+#[test]
+fn churn_may_lack_eviction_whose_replacement_nobody_has_seen() {
+    simulate(&["run", "17994060090045", "1"]);
+}
+
 #[test]
 #[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
