@@ -9,7 +9,7 @@ use super::health::{Health, has_kill_or_shutdown};
 use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::faults::Fault;
 use crate::history::{Grant, History, Scrape, Tenure};
-use crate::time::{NEVER, Span, length, overlap};
+use crate::time::{NEVER, Span, length, overlap, steps};
 use crate::workloads::NAME;
 
 /// A leader has written its entry after this time, at any TTL.
@@ -61,7 +61,7 @@ pub(super) fn scrapes(history: &History, verdict: &mut Verdict) {
         }
         for end in ends.iter().filter(has_ended) {
             let may_count = end.may_count(history, &ends)
-                || verdict.is_excused(Oracle::Churn, end.excuse_for_counting(history));
+                || verdict.is_excused(Oracle::Churn, end.excuse_for_counting(history, scrape));
             allowed += usize::from(may_count);
         }
 
@@ -159,9 +159,10 @@ impl<'a> TenureEnd<'a> {
         let succession = self.at.min(next.span.start)..next.span.start + HISTORY_WRITE_TIME;
         let reading = scrape.at.saturating_sub(HISTORY_READ_TIME)..scrape.at;
         let watching = self.at + HISTORY_WRITE_TIME..scrape.at;
+        let hidden = || first_excuse! { IdleHolder if self.is_hidden_by_release(history, next) };
         let of_cause = || match self.cause {
-            Cause::Crash => None,
-            Cause::LossOrFailure if self.has_expired(history, next) => None,
+            Cause::Crash => hidden(),
+            Cause::LossOrFailure if self.has_expired(history, next) => hidden(),
             Cause::Eviction => self.excuse_for_no_record(history).or_else(|| {
                 let has_ended = has_kill_or_shutdown(history, &watching, |host| host != self.tenure.host);
                 Health::of_all(history).excuse(&watching).or(first_excuse! {
@@ -178,7 +179,7 @@ impl<'a> TenureEnd<'a> {
     }
 
     /// Why this end may count although it was planned.
-    fn excuse_for_counting(&self, history: &History) -> Option<Excuse> {
+    fn excuse_for_counting(&self, history: &History, scrape: &Scrape) -> Option<Excuse> {
         let is_switching = history.switchovers().any(|(command, _)| {
             (command.span.start..command.span.end + history.ttl).contains(&self.tenure.stopping_at)
         });
@@ -190,7 +191,22 @@ impl<'a> TenureEnd<'a> {
             Operator if is_switching || is_retry,
             OtherServer if self.next.is_some_and(|next| history.are_apart(self.tenure, next)),
         };
-        excuse.or_else(|| self.excuse_for_no_record(history))
+        excuse
+            .or_else(|| self.excuse_for_no_record(history))
+            .or_else(|| self.excuse_for_unread_record(history, scrape))
+    }
+
+    /// A successor that has missed the release takes this end for a crash, until it has read the history.
+    fn excuse_for_unread_record(&self, history: &History, scrape: &Scrape) -> Option<Excuse> {
+        let since = self.at..scrape.at;
+        let has_led = history
+            .tenures_of(&scrape.name)
+            .any(|one| one.process == scrape.process && since.contains(&one.span.start));
+        Health::of_host(history, scrape.host).excuse_unless(|health| {
+            !has_led
+                || steps(since.clone(), history.ttl / 10)
+                    .any(|at| health.is_healthy(&(at..at + HISTORY_WRITE_TIME)))
+        })
     }
 
     /// Whether the manual lets this end count.
@@ -236,6 +252,21 @@ impl<'a> TenureEnd<'a> {
             let unseen = deleted.saturating_sub(HISTORY_READ_TIME).max(self.at);
             self.has_replacement(history, &(unseen..deleted))
                 && !self.has_replacement(history, &(self.at..unseen))
+        })
+    }
+
+    /// Whether a process has taken the expired lease, and has released it and ended without beginning its work.
+    fn is_hidden_by_release(&self, history: &History, next: &Tenure) -> bool {
+        let between = self.at..next.span.start;
+        history.grants.iter().any(|grant| {
+            grant.name == next.name
+                && grant.is_released
+                && between.contains(&grant.span.start)
+                && history
+                    .exits
+                    .get(&grant.process)
+                    .is_some_and(|exit| exit.at < grant.span.end + history.ttl)
+                && grant.process != next.process
         })
     }
 

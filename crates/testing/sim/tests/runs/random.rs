@@ -50,6 +50,19 @@ fn churn_may_lack_eviction_whose_replacement_nobody_has_seen() {
     simulate(&["run", "17994060090045", "1"]);
 }
 
+/// The successor is cut off at the release, and again as soon as it is elected.
+#[test]
+fn churn_may_have_clean_stop_until_successor_has_read_history() {
+    simulate(&["run", "17994090040017", "1"]);
+}
+
+/// A standby is shut down between its grant and its work.
+#[test]
+#[ignore = "tier 3"]
+fn churn_may_lack_crash_after_which_idle_holder_has_released() {
+    simulate(&["run", "17994090060037", "1"]);
+}
+
 #[test]
 #[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
