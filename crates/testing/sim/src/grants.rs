@@ -65,7 +65,7 @@ impl GrantTracker {
     pub(crate) fn ignore_copied(&mut self, voter: usize, spare: &Voter) {
         let records = self.held_records(spare);
         self.copied.extend(records.into_iter().map(|record| (voter, record)));
-        self.instances.extend(spare.instance().map(|instance| ((voter, Side::Spare), instance.to_vec())));
+        self.instances.extend(spare.instance().map(|instance| ((voter, Side::Spare), instance)));
     }
 
     /// To be called after each request on this route.
@@ -75,8 +75,8 @@ impl GrantTracker {
             *arrived = Some(time::now());
         }
         let Some(instance) = voter.instance() else { return };
-        let before = self.instances.insert((route.voter, route.side), instance.to_vec());
-        if before.is_some_and(|before| before != instance[..])
+        let before = self.instances.insert((route.voter, route.side), instance.clone());
+        if before.is_some_and(|before| before != instance)
             && arrived.is_some_and(|at| time::now() < at + history.ttl)
         {
             history.follower_resets.push(FollowerReset {
