@@ -136,6 +136,10 @@ pub(super) fn last_releases(history: &History, verdict: &mut Verdict) {
             health.faults_affecting(&trying).all(is_reset)
                 && !health.faults().any(|(span, _)| overlap(span, &later))
         });
+        // A process keeps its lease until its last promise has passed, and may be killed meanwhile.
+        let is_killed =
+            history.exits.get(&tenure.process).is_some_and(|exit| exit.is_killed && exit.at < trying.start);
+        let excuse = excuse.or(first_excuse! { ProcessEnded if is_killed });
 
         if trying.end < history.ended && !verdict.is_excused(Oracle::Release, excuse) {
             let is_left = |grant: &Grant| {

@@ -65,6 +65,12 @@ fn churn_may_lack_crash_after_which_idle_holder_has_released() {
 
 #[test]
 #[ignore = "tier 3"]
+fn sidecar_that_is_killed_during_its_last_promise_need_not_release() {
+    simulate(&["run", "17994090070046", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
