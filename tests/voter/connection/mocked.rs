@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, GrantTerm, Instance, Operation, RecordVersion, ServerRunId, VoterRequest, VoterResponse,
+    Ballot, GrantTerm, Instance, Operation, RecordVersion, Refusal, ServerRunId, VoterRequest, VoterResponse,
 };
 use quorate_redis::{Reply, Scope, Voter, VoterErrorKind, Warnings};
 use quorate_testkit::mock::{Mock, bulk, default_redis_reply};
@@ -170,7 +170,7 @@ async fn refused_batch_retries_only_requests_still_needed() {
         tokio::join!(biased; poll_voter(&voter, TEST_TIMEOUT), gives_up_and_releases, grant);
 
     assert_eq!((looked.response, released), (VoterResponse::Amnesia, VoterResponse::Amnesia));
-    assert_eq!(granted.error.unwrap().kind, VoterErrorKind::NoPerm);
+    assert_eq!((granted.response, granted.error), (VoterResponse::Refused(Refusal::Released), None));
     assert_eq!(requests.lock().unwrap()[1..], ["observe observe grant", "release", "observe"]);
 }
 

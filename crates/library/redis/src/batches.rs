@@ -5,19 +5,15 @@
 //! like a poll otherwise. At the limit of commands in flight (`queue`), requests wait until a response
 //! arrives or they fill a batch. A request whose caller has given up is not sent.
 //!
-//! Requests keep their order, because a release should not arrive before the grant that it undoes. A command
-//! is repeated if the server has lost the scripts or turns out to be sharded, and then includes the releases
-//! that may have overtaken it. A release may still overtake its grant if the connection or the lane changes
-//! between them, or if another thread sends it just as the grant is repeated. This voter then keeps an unused
-//! lease until that lease expires.
+//! Requests keep their order, because a release should not arrive before the grant that it undoes. If the
+//! server refuses a command for a lost script, the key layout or one forbidden key, its requests are repeated
+//! one by one, ahead of the queue. A grant is not repeated if its release was requested meanwhile. A release
+//! may still overtake its grant if the connection or the lane changes between them. This voter then keeps an
+//! unused lease until that lease expires.
 //!
 //! Each *lane* (a class of requests with similar timeouts) has a queue and limits of its own. If more
 //! requests wait than fit into a command, confirms and releases go first, and polls last: a late poll costs
 //! time, and a late renewal costs a leadership.
-//!
-//! If the user has no permission for the keys of one election, the server refuses the whole command. The
-//! command's requests are then resent one by one, ahead of the queue. A grant is not resent if its release
-//! was requested meanwhile.
 
 mod queue;
 
@@ -35,10 +31,10 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::unconstrained;
 
-use self::queue::{Queue, QueuedRequest};
+use self::queue::{Caller, Queue, QueuedRequest};
 use super::error::{VoterError, VoterErrorKind};
 use super::lanes::{Lane, PerLane};
-use super::voter_connection::VoterConnection;
+use super::voter_connection::{MAX_REPEATS, VoterConnection};
 use super::{ScopedRequest, lock, timeout};
 
 /// A command counts as slow if it takes longer than a round trip plus its timeout divided by this number.
@@ -47,10 +43,8 @@ const SLOW_RESPONSE_TIMEOUT_DIVISOR: u32 = 4;
 /// executes a batch of some tens of requests.
 const LOW_LATENCY_ROUND_TRIP: Duration = Duration::from_millis(1);
 
-/// The maximum length of [`Queue::released_ballots`], which could otherwise grow forever under constant load.
-/// The value is larger than the number of releases that are requested while even the slowest command is in
-/// flight.
-const MAX_RELEASED_BALLOTS: usize = 1 << 16;
+/// The script's response to a grant that arrives after its release.
+const RELEASED_GRANT_RESPONSE: &str = "refused\treleased";
 
 /// The script's response, and when it was read.
 type ScriptReply = Result<(String, Moment), VoterError>;
@@ -70,8 +64,10 @@ impl QueueHandle {
         lock(self.connection.batches.0.get(self.lane))
     }
 
-    async fn request(&self, scoped: &[Box<ScopedRequest>]) -> Result<Vec<String>, VoterError> {
-        self.connection.request(scoped, |ballot| self.lock().released_ballots.contains(&ballot)).await
+    /// Queues a refused request again. A released grant gets the response that the server would give.
+    fn repeat(&self, scoped: Box<ScopedRequest>, caller: Caller) {
+        let Some(released) = self.lock().requeue(scoped, caller) else { return };
+        let _ = released.reply_to.send(Ok((RELEASED_GRANT_RESPONSE.to_owned(), clock::now().at)));
     }
 }
 
@@ -110,10 +106,7 @@ impl VoterConnection {
             if let Operation::Release { ballot } = scoped.request.operation
                 && state.in_flight > 0
             {
-                if state.released_ballots.len() == MAX_RELEASED_BALLOTS {
-                    state.released_ballots.drain(..MAX_RELEASED_BALLOTS / 2);
-                }
-                state.released_ballots.push(ballot);
+                state.record_release(ballot);
             }
 
             let may_send = state.may_send_command();
@@ -126,25 +119,19 @@ impl VoterConnection {
                 drop(state);
                 let unsent = SendOrderGuard(queue.clone());
                 return PendingReply::Unbatched(Box::pin(
-                    InFlightPermit::new(&queue).send_single(scoped, unsent),
+                    InFlightPermit(queue).send_single(scoped, timeout, unsent),
                 ));
             }
 
             let (reply_to, reply) = oneshot::channel();
-            state.push(QueuedRequest {
-                scoped,
-                timeout,
-                reply_to,
-                is_unbatched: false,
-                deferred_ballot: None,
-            });
+            state.push(scoped, Caller { timeout, reply_to, refusals: 0 });
             (reply, may_send)
         };
 
         if starts_batch {
             // Spawn after unlocking: a runtime that is shutting down drops the task at once, and the drop
             // takes the same lock.
-            task::spawn(InFlightPermit::new(&queue).collect_and_send(SendOrderGuard(queue.clone())));
+            task::spawn(InFlightPermit(queue.clone()).collect_and_send(SendOrderGuard(queue)));
         }
         PendingReply::Waiting(reply)
     }
@@ -198,17 +185,13 @@ fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
         state.begin_sending();
         drop(state);
         runtime.spawn(task::bind_to_process(
-            InFlightPermit::new(queue).take(batch, SendOrderGuard(queue.clone())),
+            InFlightPermit(queue.clone()).take(batch, SendOrderGuard(queue.clone())),
         ));
     }
 }
 
 /// A permit for one command in flight. Dropping the permit sends queued requests.
-struct InFlightPermit {
-    queue: QueueHandle,
-    /// Requests to send again, with the server's error.
-    refused: Vec<(QueuedRequest, ScriptReply)>,
-}
+struct InFlightPermit(QueueHandle);
 
 /// A guard that holds back later commands until this command has been handed to the connection.
 struct SendOrderGuard(QueueHandle);
@@ -222,110 +205,107 @@ impl Drop for SendOrderGuard {
 }
 
 impl InFlightPermit {
-    fn new(queue: &QueueHandle) -> Self {
-        Self { queue: queue.clone(), refused: Vec::new() }
-    }
-
-    async fn send_single(self, scoped: Box<ScopedRequest>, unsent: SendOrderGuard) -> ScriptReply {
-        let responses = submit(self.queue.request(slice::from_ref(&scoped)), unsent).await?;
+    async fn send_single(
+        self,
+        scoped: Box<ScopedRequest>,
+        timeout: Duration,
+        unsent: SendOrderGuard,
+    ) -> ScriptReply {
+        let request = self.0.connection.request(slice::from_ref(&scoped), true);
+        let Some(mut responses) = submit(request, unsent).await? else {
+            let (reply_to, reply) = oneshot::channel();
+            self.0.repeat(scoped, Caller { timeout, reply_to, refusals: 0 });
+            drop(self);
+            return PendingReply::Waiting(reply).await;
+        };
         let received = clock::now().at;
-        self.queue.lock().last_response_at = Some(received);
-        Ok((responses.into_iter().next().unwrap_or_default(), received))
+        self.0.lock().last_response_at = Some(received);
+        Ok((responses.pop().unwrap_or_default(), received))
     }
 
     /// Yields so that every ready task can queue its request, and then sends the batch.
     async fn collect_and_send(self, unsent: SendOrderGuard) {
         tokio::task::yield_now().await;
-        let batch = self.queue.lock().next();
+        let batch = self.0.lock().next();
         if !batch.is_empty() {
             self.take(batch, unsent).await;
         }
     }
 
-    async fn take(mut self, batch: Vec<QueuedRequest>, unsent: SendOrderGuard) {
+    async fn take(self, batch: Vec<QueuedRequest>, unsent: SendOrderGuard) {
         // Use the batch's longest timeout. No caller waits longer, and a wait for a silent server must not
         // keep the connection alive.
-        let limit = batch.iter().map(|waiting| waiting.timeout).max().unwrap_or_default();
-        let is_sent_unbatched = batch.first().is_some_and(|waiting| waiting.is_unbatched);
+        let limit = batch.iter().map(|waiting| waiting.caller.timeout).max().unwrap_or_default();
         let (scoped, callers): (Vec<_>, Vec<_>) =
-            batch.into_iter().map(|waiting| (waiting.scoped, (waiting.timeout, waiting.reply_to))).unzip();
+            batch.into_iter().map(|one| (one.scoped, one.caller)).unzip();
 
-        let responses = {
-            let request = async {
-                if !is_sent_unbatched {
-                    return self.responses(&scoped, limit).await;
-                }
-                let each = scoped.iter().map(|scoped| self.responses(slice::from_ref(scoped), limit));
-                // Bypass tokio's cooperative budget, so that the first poll hands all requests to the
-                // connection.
-                unconstrained(join_all(each)).await.into_iter().flatten().collect()
-            };
-            submit(request, unsent).await
+        let request = async {
+            if callers.first().is_some_and(|caller| caller.refusals == 0) {
+                return self.responses(&scoped, limit, true).await;
+            }
+            let each = scoped.chunks(1).zip(&callers);
+            let each = each.map(|(one, caller)| self.responses(one, limit, caller.refusals < MAX_REPEATS));
+            // Bypass tokio's cooperative budget, so that the first poll hands all requests to the connection.
+            unconstrained(join_all(each)).await.into_iter().flatten().collect()
         };
+        let replies = submit(request, unsent).await;
 
-        let is_permission_error =
-            |reply: &ScriptReply| reply.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm);
-        // Resend the requests one by one if a permission is missing. The server refuses the whole batch, even
-        // if the permission concerns the keys of only one election.
-        let is_refused = !is_sent_unbatched && scoped.len() > 1 && responses.iter().any(is_permission_error);
-
-        for ((scoped, (timeout, reply_to)), reply) in scoped.into_iter().zip(callers).zip(responses) {
-            if is_refused {
-                self.refused.push((
-                    QueuedRequest { scoped, timeout, reply_to, is_unbatched: true, deferred_ballot: None },
-                    reply,
-                ));
-            } else {
+        for ((scoped, caller), reply) in scoped.into_iter().zip(callers).zip(replies) {
+            match reply {
                 // The caller may have given up by now.
-                let _ = reply_to.send(reply);
+                Some(reply) => drop(caller.reply_to.send(reply)),
+                None => self.0.repeat(scoped, caller),
             }
         }
     }
 
-    async fn responses(&self, scoped: &[Box<ScopedRequest>], limit: Duration) -> Vec<ScriptReply> {
-        let connection = &self.queue.connection;
+    /// Sends one command. Returns a reply for each request, or `None` if the request is to be repeated.
+    async fn responses(
+        &self,
+        scoped: &[Box<ScopedRequest>],
+        limit: Duration,
+        may_repeat: bool,
+    ) -> Vec<Option<ScriptReply>> {
+        let connection = &self.0.connection;
         let sent = clock::now().at;
         // Extend the timeout while the server is answering earlier commands, because it responds in order.
-        let timeout_extension = || self.queue.lock().timeout_left_since_response(limit);
-        let responses =
-            timeout::within(sent, sent, limit, pin!(self.queue.request(scoped)), timeout_extension).await;
+        let timeout_extension = || self.0.lock().timeout_left_since_response(limit);
+        let responses = timeout::within(
+            sent,
+            sent,
+            limit,
+            pin!(connection.request(scoped, may_repeat)),
+            timeout_extension,
+        )
+        .await;
 
         let received = clock::now().at;
         if responses.is_err() {
-            self.queue.lock().last_timeout_at = Some(received);
+            self.0.lock().last_timeout_at = Some(received);
         }
 
         match responses.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout))) {
-            Ok(responses) => {
+            Ok(Some(responses)) => {
                 let round_trip = connection.liveness.round_trip();
-                let mut state = self.queue.lock();
+                let mut state = self.0.lock();
                 state.last_response_at = Some(received);
                 state.is_slow =
                     received.leader_elapsed(sent) > round_trip + limit / SLOW_RESPONSE_TIMEOUT_DIVISOR;
                 state.prefers_larger_batches =
                     scoped.len() > 1 && round_trip < LOW_LATENCY_ROUND_TRIP && !state.is_slow;
                 drop(state);
-                responses.into_iter().map(|response| Ok((response, received))).collect()
+                responses.into_iter().map(|response| Some(Ok((response, received)))).collect()
             }
-            Err(error) => vec![Err(error); scoped.len()],
+            Ok(None) => vec![None; scoped.len()],
+            Err(error) => vec![Some(Err(error)); scoped.len()],
         }
     }
 }
 
 impl Drop for InFlightPermit {
     fn drop(&mut self) {
-        let refused = std::mem::take(&mut self.refused);
-        let mut state = self.queue.lock();
-        let (cancelled, again): (Vec<_>, Vec<_>) =
-            refused.into_iter().partition(|(waiting, _)| waiting.is_grant_of(&state.released_ballots));
-        state.requeue(again.into_iter().map(|(waiting, _)| waiting));
-        state.in_flight -= 1;
-        if state.in_flight == 0 && state.len() == 0 {
-            state.released_ballots.clear();
-        }
-        flush(&self.queue, state);
-        for (waiting, reply) in cancelled {
-            let _ = waiting.reply_to.send(reply);
-        }
+        let mut state = self.0.lock();
+        state.end_command();
+        flush(&self.0, state);
     }
 }

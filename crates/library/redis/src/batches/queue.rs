@@ -1,7 +1,7 @@
 //! The queue for requests with similar timeouts, and the order in which they are sent.
 
 use std::collections::hash_map::Entry;
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::Duration;
 
 use quorate_host::clock;
@@ -19,6 +19,9 @@ const MAX_CONCURRENT_REQUESTS: usize = 4;
 const MAX_CONCURRENT_FULL_REQUESTS: usize = 16;
 /// The most requests in one command: the server is blocked while it answers them, for about a millisecond.
 const MAX_BATCH_SIZE: usize = 100;
+/// The size of each set in [`Queue::released_ballots`], which could otherwise grow forever under constant
+/// load. Fewer releases are requested while even the slowest command is in flight.
+const MAX_RELEASED_BALLOTS: usize = 1 << 15;
 
 #[derive(Default)]
 pub(super) struct Queue {
@@ -48,35 +51,35 @@ pub(super) struct Queue {
     /// Whether the last command had several requests, and the round trip is short. If so, collecting requests
     /// until the next response arrives is cheaper than sending several small commands.
     pub(super) prefers_larger_batches: bool,
-    /// Ballots whose release was requested while commands were in flight. If such a command is sent again, its
-    /// grants must not outlast these releases.
-    pub(super) released_ballots: Vec<Ballot>,
+    /// Ballots whose release was requested while commands were in flight: the latest, and those before them.
+    released_ballots: [HashSet<Ballot>; 2],
 }
 
 pub(super) struct QueuedRequest {
     pub(super) scoped: Box<ScopedRequest>,
+    pub(super) caller: Caller,
+    /// The ballot under which the request is counted in [`Queue::deferred_ballots`].
+    deferred_ballot: Option<Ballot>,
+}
+
+pub(super) struct Caller {
     pub(super) timeout: Duration,
     pub(super) reply_to: oneshot::Sender<ScriptReply>,
-    /// Whether the request is sent alone, because the server has refused its batch.
-    pub(super) is_unbatched: bool,
-    /// The ballot under which the request is counted in [`Queue::deferred_ballots`].
-    pub(super) deferred_ballot: Option<Ballot>,
+    /// How often the server has refused the request. After a refusal, the request is sent alone.
+    pub(super) refusals: u8,
 }
 
 impl QueuedRequest {
     fn can_batch_with(&self, other: &Self) -> bool {
-        self.is_unbatched == other.is_unbatched
+        (self.caller.refusals > 0) == (other.caller.refusals > 0)
             && self.scoped.list == other.scoped.list
             && self.scoped.scope.can_batch_with(&other.scoped.scope)
-    }
-
-    pub(super) fn is_grant_of(&self, ballots: &[Ballot]) -> bool {
-        matches!(self.scoped.request.operation, Operation::Grant { ballot, .. } if ballots.contains(&ballot))
     }
 }
 
 impl Queue {
-    pub(super) fn push(&mut self, mut request: QueuedRequest) {
+    pub(super) fn push(&mut self, scoped: Box<ScopedRequest>, caller: Caller) {
+        let mut request = QueuedRequest { scoped, caller, deferred_ballot: None };
         let has_backlog = self.waiting.len() >= MAX_BATCH_SIZE || self.len() > self.waiting.len();
         if has_backlog {
             self.last_backlog = Some(clock::now().at);
@@ -101,6 +104,15 @@ impl Queue {
         queue.push_back(request);
     }
 
+    /// Notes a release, so that a grant that it overtakes is not repeated.
+    pub(super) fn record_release(&mut self, ballot: Ballot) {
+        let [latest, earlier] = &mut self.released_ballots;
+        if latest.len() == MAX_RELEASED_BALLOTS {
+            *earlier = std::mem::take(latest);
+        }
+        latest.insert(ballot);
+    }
+
     pub(super) fn len(&self) -> usize {
         self.waiting.len() + self.deferred.len() + self.deferred_polls.len()
     }
@@ -118,6 +130,13 @@ impl Queue {
     pub(super) fn end_sending(&mut self) {
         self.sending_time = self.local_send_delay(clock::now().at);
         self.sending_since = None;
+    }
+
+    pub(super) fn end_command(&mut self) {
+        self.in_flight -= 1;
+        if self.in_flight == 0 && self.len() == 0 {
+            self.released_ballots.iter_mut().for_each(HashSet::clear);
+        }
     }
 
     /// The total time that commands have been delayed because this process was busy.
@@ -145,7 +164,7 @@ impl Queue {
             while batch.len() < MAX_BATCH_SIZE
                 && let Some(waiting) = queue.pop_front()
             {
-                let is_wanted = !waiting.reply_to.is_closed();
+                let is_wanted = !waiting.caller.reply_to.is_closed();
                 if is_wanted && batch.first().is_some_and(|first| !first.can_batch_with(&waiting)) {
                     others.push(waiting);
                     continue;
@@ -172,12 +191,17 @@ impl Queue {
         batch
     }
 
-    /// Requeues refused requests at the front, behind only the requests that were refused earlier.
-    pub(super) fn requeue(&mut self, refused: impl IntoIterator<Item = QueuedRequest>) {
-        let place = self.waiting.iter().take_while(|waiting| waiting.is_unbatched).count();
-        refused
-            .into_iter()
-            .enumerate()
-            .for_each(|(offset, waiting)| self.waiting.insert(place + offset, waiting));
+    /// Requeues a refused request at the front, behind only the requests that were refused earlier. Returns
+    /// the caller instead if the request is a grant whose release was requested meanwhile.
+    pub(super) fn requeue(&mut self, scoped: Box<ScopedRequest>, mut caller: Caller) -> Option<Caller> {
+        if let Operation::Grant { ballot, .. } = scoped.request.operation
+            && self.released_ballots.iter().any(|released| released.contains(&ballot))
+        {
+            return Some(caller);
+        }
+        caller.refusals += 1;
+        let place = self.waiting.iter().take_while(|waiting| waiting.caller.refusals > 0).count();
+        self.waiting.insert(place, QueuedRequest { scoped, caller, deferred_ballot: None });
+        None
     }
 }

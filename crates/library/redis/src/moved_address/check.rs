@@ -87,7 +87,7 @@ async fn find_server(
         let Claim { scope, list, .. } = claim;
         let request =
             ScopedRequest { scope: scope.clone(), request: operation.into(), list: *list, who: None };
-        let text = connection.request(&[Box::new(request)], |_| false).await?.pop().unwrap_or_default();
+        let text = connection.request_unqueued(request).await?;
         wire::parse_response(scope, &settings.endpoint, *list, &operation, &text)
             .map(|parsed| parsed.response)
     };

@@ -53,8 +53,10 @@ impl VoterConnection {
     ) -> Result<Vec<Value>, VoterError> {
         let call = async |keys: &[&str], writes: &[Vec<String>]| {
             let arguments: Vec<_> = [max_notes.to_string()].into_iter().chain(writes.concat()).collect();
-            self.evaluate(&NOTES, || self.evalsha_command(&NOTES, keys, &arguments, KeyLayout::Ordinary))
-                .await
+            self.evaluate_in_layout(&NOTES, |_| {
+                self.evalsha_command(&NOTES, keys, &arguments, KeyLayout::Ordinary)
+            })
+            .await
         };
         if self.layout() == KeyLayout::Ordinary {
             let reply = call(keys, writes).await?;

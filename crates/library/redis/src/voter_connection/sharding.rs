@@ -9,10 +9,10 @@
 use std::borrow::Cow;
 use std::sync::atomic::Ordering;
 
-use redis::{Cmd, Value};
+use redis::Value;
 
-use super::{Script, VoterConnection};
-use crate::error::{VoterError, is_cross_slot};
+use super::VoterConnection;
+use crate::error::is_cross_slot;
 
 /// How the keys of elections are named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,22 +42,6 @@ impl VoterConnection {
         let is_sharded = is_refused && self.primary_info.key_prefix.is_none();
         self.is_sharded.fetch_or(is_sharded, Ordering::Relaxed);
         is_sharded
-    }
-
-    /// Sends the `EVALSHA` with the known key layout. Repeats it with the sharded layout if the reply reveals
-    /// sharding.
-    pub(super) async fn evaluate_in_layout(
-        &self,
-        script: &Script,
-        mut command: impl FnMut(KeyLayout) -> Cmd,
-    ) -> Result<Value, VoterError> {
-        loop {
-            let layout = self.layout();
-            let reply = self.evaluate(script, || command(layout)).await?;
-            if layout == KeyLayout::Sharded || !self.detect_sharding(&reply) {
-                return Ok(reply);
-            }
-        }
     }
 }
 

@@ -4,6 +4,7 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::task::Poll;
 
+use futures_util::future::join_all;
 use quorate_api::{Assignment, Balance, Elections, Voters};
 
 use super::*;
@@ -109,26 +110,50 @@ fn cancellation_at_any_await_leaks_no_lock() {
     });
 }
 
-/// The release may overtake the grant, which is repeated only after the script has been loaded again.
+/// Drops concurrent calls, whose grants all voters refuse once with `error`. The grants of the later calls
+/// share a command. Returns whether the calls were dropped before their end.
+async fn drop_around_refused_grants(process: &Process, error: &'static str, point: DropPoint) -> bool {
+    let world = &process.world;
+    let [voters, rival] = [connect(process), connect(process)];
+    let names = [1, 2, 3].map(|number| format!("{error} {point:?} {number}"));
+    let granting = world.network.next_request(Links::ALL, "grant");
+    let refusing = async {
+        granting.await;
+        (0..3).for_each(|voter| Fault::VoterError(voter, error).inject(world, DELAY + DELAY / 3));
+    };
+    let calls = join_all(names.iter().map(|name| Call::Take.make(&voters, &rival, name)));
+    let is_dropped = Box::pin(drop_at(point, async { tokio::join!(biased; refusing, calls).0 })).await;
+    sleep(8 * DELAY).await;
+    for name in names {
+        rival.lock(name).wait(SECOND).take().await.unwrap().release().await;
+    }
+    is_dropped
+}
+
+/// The release overtakes a grant that the server refuses, so that grant must not be repeated.
 #[test]
-fn cancellation_after_script_flush_leaks_no_lock() {
-    run_program_on_joined_voters(async |process| {
-        let world = &process.world;
-        world.network.set_one_way_ms(10);
-        let [voters, rival] = [connect(&process), connect(&process)];
-        for count in 1..16 {
-            let name = format!("dropped after {count}");
-            let granting = world.network.next_request(Links::ALL, "grant");
-            let flushing = async {
-                granting.await;
-                (0..3).for_each(|voter| Fault::ScriptFlush(voter).inject(world, MS));
-            };
-            let call = async { tokio::join!(flushing, Call::Take.make(&voters, &rival, &name)).1 };
-            Box::pin(drop_at(DropPoint::Delays(count), call)).await;
-            sleep(8 * DELAY).await;
-            rival.lock(&name).wait(SECOND).take().await.unwrap().release().await;
-        }
-    });
+fn cancellation_around_refused_grant_leaks_no_lock() {
+    for error in ["NOPERM key", "NOSCRIPT lost", "CROSSSLOT keys"] {
+        run_program_on_joined_voters(async move |process| {
+            let world = &process.world;
+            world.network.set_one_way_ms(10);
+            let stored = world.redis(0, &["HGET", "quorate:memory", ":format"]);
+            let ordinary_format = stored.lines().nth(1).unwrap();
+            for point in [DropPoint::Woken, DropPoint::Delays] {
+                for count in 1.. {
+                    if !drop_around_refused_grants(&process, error, point(count)).await {
+                        assert!(count > 1, "{error}: never dropped");
+                        break;
+                    }
+                    // Otherwise the next connection would detect sharding before its grant.
+                    sleep(8 * DELAY).await;
+                    for voter in 0..3 {
+                        world.redis(voter, &["HSET", "quorate:memory", ":format", ordinary_format]);
+                    }
+                }
+            }
+        });
+    }
 }
 
 #[test]
