@@ -25,6 +25,9 @@ pub struct WaitEstimate {
     /// Whether the holder may have crashed: it has not renewed for half its TTL, and no other voter shows a
     /// recent renewal.
     pub is_overdue: bool,
+    /// Whether the holder is overdue, and the voters that have never responded would complete a quorum with
+    /// those that can grant now. They may store this host's waiting time, which the blocked voter lacks.
+    pub depends_on_silent_voter: bool,
     /// How long ago the holder last renewed, by the voter's clock; `None` if the voter does not know.
     pub renewed_ago: Option<Duration>,
 }
@@ -35,6 +38,7 @@ impl WaitEstimate {
         is_held: false,
         blocked_voter: None,
         is_overdue: false,
+        depends_on_silent_voter: false,
         renewed_ago: None,
     };
 
@@ -60,7 +64,11 @@ impl WaitEstimate {
         let wait_estimate = wait_estimate.filter(|wait_estimate| !wait_estimate.wait.is_zero())?;
         let is_renewed = all()
             .any(|(_, wait_estimate)| wait_estimate.blocked_voter.is_some() && !wait_estimate.is_overdue);
-        Some(Self { is_overdue: wait_estimate.is_overdue && !is_renewed, ..wait_estimate })
+        let is_overdue = wait_estimate.is_overdue && !is_renewed;
+        let ready = all().filter(|(_, at)| at.wait.is_zero()).map(|(voter, _)| voter).collect();
+        let unseen = voters.matching(|tracked| tracked.polls.responded().is_none());
+        let depends_on_silent_voter = is_overdue && voters.is_lease_quorum(unseen.with(ready));
+        Some(Self { is_overdue, depends_on_silent_voter, ..wait_estimate })
     }
 
     /// Estimates the wait at one voter. Returns `None` if waiting does not help there.
@@ -84,7 +92,14 @@ impl WaitEstimate {
             let is_overdue =
                 renewed_ago.zip(observed.ttl).is_none_or(|(ago, ttl)| ago >= ttl / 2 + since_poll);
             let wait = watch.waited[0].leader_elapsed(now);
-            return Some(Self { wait, is_held: true, blocked_voter: Some(voter), is_overdue, renewed_ago });
+            return Some(Self {
+                wait,
+                is_held: true,
+                blocked_voter: Some(voter),
+                is_overdue,
+                renewed_ago,
+                ..Self::NO_WAIT
+            });
         }
 
         let wait = match observed.standing {

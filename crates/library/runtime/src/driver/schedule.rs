@@ -134,8 +134,10 @@ impl<W: Work> Driver<W> {
         let obstacles = Obstacles {
             is_taken: !is_leading && self.reporter.handle.view().is_taken(),
             is_queued: self.queueing.has_queued_behind_others(),
-            try_lock_cannot_succeed: wait_estimate
-                .is_some_and(|wait_estimate| try_lock_cannot_succeed(&wait_estimate, self.timing())),
+            try_lock_cannot_succeed: wait_estimate.is_some_and(|wait_estimate| {
+                !wait_estimate.depends_on_silent_voter
+                    && try_lock_cannot_succeed(&wait_estimate, self.timing())
+            }),
             lacks_usable_quorum: self.inertness.has_mismatch() && self.core.lacks_usable_quorum(),
             is_lock_attempt_running: has_waiting_caller && self.desired.campaign || self.is_lingering(now),
         };

@@ -53,6 +53,39 @@ fn lock_attempt_after_holder_crash_on_other_host_reports_retry_time() {
     });
 }
 
+/// The first try gives up before voter 0 has responded, so only the other two voters store its waiting time.
+/// The retry needs both of them, although voters 0 and 2 respond first.
+#[test]
+fn retry_succeeds_although_needed_voter_responds_late() {
+    for lateness in [10 * MS, 600 * MS, 1200 * MS] {
+        run(async |world| {
+            crash_while_holding(world, 0..1).await;
+            sleep(TTL + SECOND).await;
+            break_links(world, links(TRY_HOST, 0), LinkFault::RequestsHeld, 50 * MS);
+            let retry_in = try_once(world, ACCOUNTS[0], TTL).await.unwrap_err().retry_in.unwrap();
+            sleep(retry_in + 100 * MS).await;
+            break_links(world, links(TRY_HOST, 1), LinkFault::RequestsHeld, lateness);
+            let tried = try_once(world, ACCOUNTS[0], TTL).await;
+            assert!(tried.is_ok(), "{lateness:?}: {tried:?}");
+        });
+    }
+}
+
+#[test]
+fn retry_reports_new_retry_time_if_needed_voter_stays_silent() {
+    run(async |world| {
+        crash_while_holding(world, 0..1).await;
+        sleep(TTL + SECOND).await;
+        break_links(world, links(TRY_HOST, 0), LinkFault::RequestsHeld, 50 * MS);
+        sleep(try_once(world, ACCOUNTS[0], TTL).await.unwrap_err().retry_in.unwrap() + 100 * MS).await;
+        break_links(world, links(TRY_HOST, 1), LinkFault::Partition, NEVER);
+        let refused = try_once(world, ACCOUNTS[0], TTL).await.unwrap_err();
+        assert!(matches!(refused.error, Error::Locked { holder: Some(_), .. }), "{refused}");
+        sleep(refused.retry_in.unwrap() + 100 * MS).await;
+        try_once(world, ACCOUNTS[0], TTL).await.unwrap();
+    });
+}
+
 #[test]
 fn second_lock_all_attempt_succeeds_after_holder_crash_on_other_host() {
     run(async |world| {
