@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use quorate::{Error, NotAcquired, Voters};
 use quorate_local_redis::LocalServer;
+use quorate_proto::DEFAULT_TTL;
 use quorate_testkit::candidate::{
     Agent, Launch, Voters as Servers, boot_time, count, eventually, log_lines, since,
 };
@@ -139,38 +140,34 @@ fn skipped_job_always_logs_retry_time() {
     }
 }
 
-/// On a busy machine a voter may answer too late to count as unused. So `succeeds_without_wait` gets several
-/// sets of servers, which have the documented rights, and have been running for a ttl and 3 s.
-fn on_unused_servers(count: usize, succeeds_without_wait: impl Fn(&[(&str, String)]) -> bool) {
-    let options = || Version::Redis70.options().line(format!("user quorate on >secret {ACL_RULES}"));
-    let sets = [(); 3].map(|()| Servers { servers: (0..count).map(|_| start(options())).collect() });
-    std::thread::sleep(TTL + Duration::from_secs(3));
+/// A server that Quorate has never used, with the documented rights, which has been running for the default
+/// TTL and 3 s. The simulation has the cases with several servers, because those must all respond within 0.1 s.
+fn unused_server() -> (Servers, Vec<(&'static str, String)>) {
+    let options = Version::Redis70.options().line(format!("user quorate on >secret {ACL_RULES}"));
+    let servers = Servers { servers: vec![start(options)] };
+    std::thread::sleep(DEFAULT_TTL + Duration::from_secs(3));
     let with_user = |(name, url): (_, String)| (name, url.replace("//", "//quorate:secret@"));
-    assert!(
-        sets.iter()
-            .any(|set| succeeds_without_wait(&set.urls().into_iter().map(with_user).collect::<Vec<_>>()))
-    );
+    let urls = servers.urls().into_iter().map(with_user).collect();
+    (servers, urls)
 }
 
 #[test]
 #[ignore = "tier 2"]
-fn first_job_on_unused_servers_does_not_wait() {
-    on_unused_servers(3, |urls| {
-        for command in ["status", "check"] {
-            let output = quorate(&[command, "--election=orders"], urls.iter().cloned()).output().unwrap();
-            assert!(!output.stdout.is_empty(), "{output:?}");
-        }
-        logged_waits(Launch::exec("job", urls.iter().cloned(), TTL, &JOB, &["true"]).start()).is_empty()
-    });
+fn first_job_on_unused_server_does_not_wait() {
+    let (_server, urls) = unused_server();
+    for command in ["status", "check"] {
+        let output = quorate(&[command, "--election=orders"], urls.iter().cloned()).output().unwrap();
+        assert!(!output.stdout.is_empty(), "{output:?}");
+    }
+    assert_eq!(logged_waits(Launch::exec("job", urls, DEFAULT_TTL, &JOB, &["true"]).start()).len(), 0);
 }
 
 #[test]
 #[ignore = "tier 2"]
-fn first_lock_on_unused_servers_skips_ttl_wait() {
-    on_unused_servers(5, |urls| {
-        let lock = Voters::new(urls.iter().cloned()).unwrap().lock("first").ttl(TTL);
-        block_on(lock.wait(TTL * 3 / 4).take()).is_ok()
-    });
+fn first_lock_on_unused_server_skips_ttl_wait() {
+    let (_server, urls) = unused_server();
+    let lock = Voters::new(urls).unwrap().lock("first").wait(DEFAULT_TTL * 3 / 4);
+    block_on(async { lock.take().await.unwrap().release().await });
 }
 
 /// Run by the next test, in other namespaces.

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use quorate_api::{Error, NotAcquired};
+use quorate_sim::workloads::cron::{Job, exec_once};
 
 use super::*;
 
@@ -155,6 +156,39 @@ fn short_waits_add_up_to_acquire_abandoned_lock() {
             assert!((TTL..TTL + 2 * SECOND).contains(&since(crashed)), "{:?}", since(crashed));
         });
     }
+}
+
+/// Runs a script with three and with five servers that have been running for a TTL and 3 s. One of them
+/// responds later than the others.
+fn on_unused_servers(lateness: Duration, script: impl AsyncFn(&Arc<World>)) {
+    for voters in [3, 5] {
+        run_with_voters(voters, async |world| {
+            sleep(TTL + 3 * SECOND).await;
+            break_links(world, links(None, 1), LinkFault::ResponsesHeld, lateness);
+            script(world).await;
+        });
+    }
+}
+
+#[test]
+fn first_lock_on_unused_servers_does_not_wait() {
+    on_unused_servers(80 * MS, async |world| try_once(world, NAME, TTL).await.unwrap());
+}
+
+#[test]
+fn first_job_on_unused_servers_does_not_wait() {
+    on_unused_servers(80 * MS, async |world| {
+        let begun = time::now();
+        let job = Job { number: 0, duration: SECOND, uid: None };
+        assert_eq!(result_of(world, TRY_HOST, |process| exec_once(process, job)).await, None);
+        assert!(world.history().tenures[0].span.start < begun + SECOND);
+    });
+}
+
+/// docs/reference/guarantees.md states this limit of 0.1 s.
+#[test]
+fn late_server_does_not_count_as_unused() {
+    on_unused_servers(200 * MS, async |world| assert_retry_in_is_accurate(world, TTL).await);
 }
 
 /// One try is refused for young voters, and the next one, when the first has said, succeeds.
