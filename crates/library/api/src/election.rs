@@ -12,6 +12,7 @@ use quorate_runtime::{
 };
 use quorate_steering::{JoinedElection, Node};
 use tokio::runtime::Handle;
+use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
@@ -173,11 +174,22 @@ impl Election {
         limit: Duration,
         give_up: GiveUpPolicy,
     ) -> Result<Leadership, NotAcquired> {
-        let refused = match tokio::time::timeout(limit, self.campaign_for(give_up)).await {
-            Ok(Ok(Some(leadership))) => return Ok(leadership),
-            Ok(Err(error)) => return Err(error.into()),
-            Ok(Ok(None)) | Err(_) => self.inner.explain_not_acquired(limit),
+        let expiry = async {
+            if give_up == GiveUpPolicy::AtOnce {
+                sleep_while_running(limit).await;
+            } else {
+                sleep(limit).await;
+            }
         };
+        let outcome = tokio::select! {
+            biased;
+            outcome = self.campaign_for(give_up) => outcome?,
+            () = expiry => None,
+        };
+        if let Some(leadership) = outcome {
+            return Ok(leadership);
+        }
+        let refused = self.inner.explain_not_acquired(limit);
         // The process may exit right after the error, so a lock first stores its waiting time at the voters.
         // The election's task limits that step. The timeout here covers a task that is not running.
         let mut progress = self.inner.control.progress();
@@ -369,6 +381,20 @@ impl SharedElection {
 impl Drop for SharedElection {
     fn drop(&mut self) {
         self.shutdown.cancel();
+    }
+}
+
+/// Sleeps for `duration`, without counting the time by which this process runs late. A try thus waits for the
+/// voters, and not for its own process: a stall of any length costs it only one step.
+async fn sleep_while_running(duration: Duration) {
+    /// A try gets at least this many turns on the CPU. A poll and an attempt need about five, so a few attempts
+    /// may fail.
+    const STEPS: u32 = 20;
+    let step = duration / STEPS;
+    let mut steps = interval_at(Instant::now() + step, step);
+    steps.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    for _ in 0..STEPS {
+        steps.tick().await;
     }
 }
 

@@ -156,3 +156,38 @@ fn burst_of_lock_attempts_survives_process_stall() {
         });
     }
 }
+
+#[test]
+fn single_lock_attempt_survives_process_stall() {
+    run_program_on_joined_voters(async |process| {
+        let granting = process.world.network.next_request(Links::ALL, "grant");
+        let stalling = async {
+            granting.await;
+            process.block_for(TTL / 4);
+        };
+        tokio::join!(stalling, connect(&process).lock(NAME).try_take()).1.unwrap().release().await;
+    });
+}
+
+/// The process runs for 60 ms at a time. Each stall is longer than a voter timeout, so it fails the
+/// attempts that are under way.
+#[test]
+fn burst_of_lock_attempts_survives_repeated_stalls() {
+    run_program_on_joined_voters(async |process| {
+        let voters = connect(&process);
+        let try_one = async |number| voters.lock(format!("name-{number}")).try_take().await.err();
+        let stalling = async {
+            loop {
+                process.block_for(700 * MS);
+                sleep(760 * MS).await;
+            }
+        };
+        process.set_poll_duration(Duration::from_micros(200));
+        let refusals: Vec<_> = tokio::select! {
+            biased;
+            tried = join_all((0..150).map(try_one)) => tried.into_iter().flatten().collect(),
+            () = stalling => unreachable!(),
+        };
+        assert_eq!(refusals.first(), None, "{}", refusals.len());
+    });
+}
