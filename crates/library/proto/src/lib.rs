@@ -17,6 +17,7 @@ mod ledger;
 mod list_version;
 mod mark;
 mod memory;
+pub mod moved_address;
 mod planted;
 mod policy;
 mod record;
