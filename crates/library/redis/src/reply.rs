@@ -15,6 +15,9 @@ pub struct Reply {
     pub details: Option<ReplyDetails>,
     /// The reason, if the voter was silent, is a replica, or has data of another configuration.
     pub error: Option<VoterError>,
+    /// Whether the voter has granted the lease, but the grant does not count, because the voter's address has
+    /// moved (protocol.md §14). The response is then `Silent`, so that the candidate releases the lease.
+    pub is_withheld_grant: bool,
 }
 
 /// Facts about a voter's data that are only displayed. No election decision uses them.
@@ -51,6 +54,18 @@ impl Reply {
     #[must_use]
     pub fn unsent() -> Self {
         let received = quorate_host::clock::now().at;
-        Self { response: VoterResponse::Silent, received, details: None, error: None }
+        Self {
+            response: VoterResponse::Silent,
+            received,
+            details: None,
+            error: None,
+            is_withheld_grant: false,
+        }
+    }
+
+    /// The reply for a [grant that does not count](Self::is_withheld_grant). It has no error, because the voter
+    /// is not at fault.
+    pub(super) fn withheld_grant() -> Self {
+        Self { is_withheld_grant: true, ..Self::unsent() }
     }
 }

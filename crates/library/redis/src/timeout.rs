@@ -28,8 +28,7 @@ const LONG_RUN_QUEUE: usize = 64;
 pub(super) enum TimedOut {
     /// The voter has not responded within the full timeout.
     Voter,
-    /// The request still waits in this process, or behind other requests that the voter answers. A grant that does not
-    /// count after a move of the address ends in the same way, because the voter is not at fault.
+    /// The request still waits in this process, or behind other requests that the voter answers.
     InQueue,
 }
 

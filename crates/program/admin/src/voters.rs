@@ -272,7 +272,7 @@ fn adjust_for_candidate_ttl(response: VoterResponse, ttl: Duration) -> VoterResp
 }
 
 fn poll_result(voter: &Voter, scope: &Scope, sent: Now, reply: Reply) -> PollResult {
-    let Reply { response, received, details, error: failure } = reply;
+    let Reply { response, received, details, error: failure, .. } = reply;
     let round_trip = received.leader_elapsed(sent.at);
     let clock_offset_us = match &response {
         // The server read its clock about half-way through the round trip.

@@ -158,10 +158,13 @@ impl DebugLog {
             let voter = reporter.voters.name(sent.voter);
             let operation = sent.operation.word();
             let took_ms = milliseconds(reply.received.leader_elapsed(sent.at));
-            let outcome = reply
-                .error
-                .as_ref()
-                .map_or_else(|| outcome(&reply.response), |error| error.kind.word().to_owned());
+            let outcome = match &reply.error {
+                Some(error) => error.kind.word().to_owned(),
+                None if reply.is_withheld_grant => {
+                    "granted, but that does not count: the voter's address has moved".to_owned()
+                }
+                None => outcome(&reply.response),
+            };
             let has_changed = last_logged.outcomes.insert((sent.voter, operation), outcome.clone()).as_ref()
                 != Some(&outcome);
             let is_change = match sent.operation {
