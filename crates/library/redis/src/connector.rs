@@ -122,7 +122,12 @@ impl Connector {
     /// A connector to the same address, whose failures do not show in this one's errors and warnings.
     pub(super) fn for_checks(&self) -> Self {
         let authenticator = self.authenticator.with_same_password();
-        Self { authenticator, ..Self::new(self.settings.clone(), ServerKind::Standalone, Arc::default()) }
+        let dialer = self.dialer.with_same_last_address();
+        Self {
+            authenticator,
+            dialer,
+            ..Self::new(self.settings.clone(), ServerKind::Standalone, Arc::default())
+        }
     }
 
     /// When the server, or one of its Sentinels or cluster nodes, last responded to a step of connecting.

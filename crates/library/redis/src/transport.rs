@@ -6,15 +6,19 @@
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
+use std::time::Duration;
 
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use quorate_host::{clock, net, task};
 use quorate_proto::Moment;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::UnixStream;
 use tokio::sync::Mutex;
-use tokio::task::{JoinHandle, JoinSet};
+use tokio::task::JoinHandle;
 
 use super::error::{VoterError, VoterErrorKind};
 use super::settings::Address;
@@ -26,6 +30,8 @@ const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// The most bytes that are read between two writes: enough for the responses to five request queues, each
 /// with its maximum of requests in flight.
 const MAX_READ_BYTES_BETWEEN_WRITES: usize = 8 * MAX_RESPONSE_BYTES;
+/// How long an address is tried alone before the next one is tried, too, as RFC 8305 recommends.
+const NEXT_ADDRESS_DELAY: Duration = Duration::from_millis(250);
 /// The advice for a connection that is closed early, as a TLS server does after a plaintext request.
 const CLOSED_EARLY_ADVICE: &str = "closed before the first response: a server with TLS needs the scheme rediss://, or a proxy may have no server behind it";
 /// The advice for an unanswered TLS handshake. A plaintext server stays silent, because it waits for the end
@@ -110,6 +116,8 @@ impl Resolver {
 #[derive(Default)]
 pub(super) struct Dialer {
     resolver: Resolver,
+    /// The IP address that last accepted a connection.
+    last_address: Arc<std::sync::Mutex<Option<SocketAddr>>>,
     /// Whether the current attempt has a TCP connection, but no TLS session.
     is_connected: AtomicBool,
     /// Whether the current attempt uses TLS.
@@ -124,6 +132,11 @@ pub(super) struct Dialer {
 }
 
 impl Dialer {
+    /// A dialer that shares with this one which IP address worked last, and keeps its progress to itself.
+    pub(super) fn with_same_last_address(&self) -> Self {
+        Self { last_address: Arc::clone(&self.last_address), ..Self::default() }
+    }
+
     pub(super) fn certificate(&self) -> Option<CertificateValidity> {
         *crate::lock(&self.certificate)
     }
@@ -169,7 +182,14 @@ impl Dialer {
     }
 
     async fn connect(&self, host: &str, port: u16) -> Result<Box<dyn net::Stream>, VoterError> {
-        let socket = connect(self.resolver.resolve(host, port).await?).await?;
+        let addresses = self.resolver.resolve(host, port).await?;
+        let addresses = in_dialling_order(addresses, *crate::lock(&self.last_address));
+        let connect = |address| async move {
+            let socket = net::connect(address).await.map_err(|error| VoterError::from_io_error(&error))?;
+            Ok((address, socket))
+        };
+        let (address, socket) = first_success(addresses.into_iter().map(connect).collect()).await?;
+        *crate::lock(&self.last_address) = Some(address);
         self.is_connected.store(true, Ordering::Relaxed);
         self.record_connect_progress();
         Ok(socket)
@@ -202,20 +222,41 @@ pub(super) async fn dial(address: &Address, dialer: &Dialer) -> Result<Stream, V
     Ok(ReadLimited { stream, budget: MAX_RESPONSE_BYTES })
 }
 
-/// Tries all addresses at once, so that an unreachable address does not use up the time; the first connection
-/// wins.
-async fn connect(addresses: Vec<SocketAddr>) -> Result<Box<dyn net::Stream>, VoterError> {
-    let mut attempts: JoinSet<_> =
-        addresses.into_iter().map(net::connect).map(task::bind_to_process).collect();
-    let mut last = VoterError::new(VoterErrorKind::Unreachable);
-    while let Some(attempt) = attempts.join_next().await {
-        match attempt {
-            Ok(Ok(socket)) => return Ok(socket),
-            Ok(Err(error)) => last = VoterError::from_io_error(&error),
-            Err(error) => last = VoterError::with(VoterErrorKind::Unreachable, error.to_string()),
+/// Puts the address that worked `last` first, and lets IPv4 and IPv6 alternate, so that a family without a route
+/// costs only one delay.
+fn in_dialling_order(mut addresses: Vec<SocketAddr>, last: Option<SocketAddr>) -> Vec<SocketAddr> {
+    addresses.sort_by_key(|address| Some(*address) != last);
+    for next in 1..addresses.len() {
+        let was_ipv4 = addresses[next - 1].is_ipv4();
+        if let Some(offset) = addresses[next..].iter().position(|address| address.is_ipv4() != was_ipv4) {
+            addresses[next..=next + offset].rotate_right(1);
         }
     }
-    Err(last)
+    addresses
+}
+
+/// Returns the first success, or else the last error. Each attempt begins when an earlier one has failed, or after
+/// [`NEXT_ADDRESS_DELAY`]. They do not all begin at once, because a TLS server logs each dropped connection.
+pub(super) async fn first_success<T>(
+    attempts: Vec<impl Future<Output = Result<T, VoterError>>>,
+) -> Result<T, VoterError> {
+    let mut waiting = attempts.into_iter();
+    let mut running = FuturesUnordered::new();
+    let mut last_error = VoterError::new(VoterErrorKind::Unreachable);
+    loop {
+        running.extend(waiting.next());
+        let ended = if waiting.len() == 0 {
+            Ok(running.next().await)
+        } else {
+            tokio::time::timeout(NEXT_ADDRESS_DELAY, running.next()).await
+        };
+        match ended {
+            Ok(Some(Ok(success))) => return Ok(success),
+            Ok(Some(Err(error))) => last_error = error,
+            Ok(None) => return Err(last_error),
+            Err(_) => {}
+        }
+    }
 }
 
 /// A stream that fails when its read budget is used up. Each write adds to the budget.
@@ -257,9 +298,59 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for ReadLimited<S> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use std::net::TcpListener;
 
     use super::*;
+
+    /// Connects to a name that has these addresses.
+    async fn connect_to(dialer: &Dialer, addresses: Vec<SocketAddr>) -> bool {
+        let task = task::spawn(async move { Ok(addresses) });
+        *dialer.resolver.running.lock().await =
+            Some(Lookup { name: ("redis.example".to_owned(), 6379), task, found: None });
+        dialer.connect("redis.example", 6379).await.is_ok()
+    }
+
+    #[tokio::test]
+    async fn only_one_address_is_dialled_beginning_with_the_one_that_worked() -> io::Result<()> {
+        let listeners = [TcpListener::bind("127.0.0.1:0")?, TcpListener::bind("127.0.0.1:0")?];
+        let [first, second] = [listeners[0].local_addr()?, listeners[1].local_addr()?];
+        let dialer = Dialer::default();
+        assert!(connect_to(&dialer, vec![first, second]).await);
+        assert!(connect_to(&dialer, vec![second, first]).await);
+        assert!(connect_to(&dialer, vec![second]).await);
+
+        for (listener, expected) in listeners.iter().zip([2, 1]) {
+            listener.set_nonblocking(true)?;
+            assert_eq!(listener.incoming().map_while(Result::ok).count(), expected);
+        }
+        Ok(())
+    }
+
+    #[tokio::test]
+    async fn next_address_follows_silent_one_after_delay_and_failed_one_at_once() {
+        let attempt = async |outcome: Option<Result<(), VoterError>>| match outcome {
+            Some(outcome) => outcome,
+            None => std::future::pending().await,
+        };
+        let refused = Err(VoterError::new(VoterErrorKind::Refused));
+        let first = |outcomes: [_; 2]| first_success(outcomes.map(attempt).into());
+
+        let began = clock::now().at;
+        assert_eq!(first([None, Some(Ok(()))]).await, Ok(()));
+        assert!(clock::now().at.leader_elapsed(began) >= NEXT_ADDRESS_DELAY);
+        let at_once =
+            tokio::time::timeout(NEXT_ADDRESS_DELAY / 2, first([Some(refused.clone()), Some(Ok(()))]));
+        assert_eq!(at_once.await, Ok(Ok(())));
+        assert_eq!(first([Some(refused.clone()), Some(refused.clone())]).await, refused);
+    }
+
+    #[test]
+    fn address_families_alternate() {
+        let [a, b, c] = [1, 2, 3].map(|port| SocketAddr::from(([0_u16; 8], port)));
+        let [x, y] = [1, 2].map(|port| SocketAddr::from(([0_u8; 4], port)));
+        assert_eq!(in_dialling_order(vec![a, b, c, x, y], None), [a, x, b, y, c]);
+        assert_eq!(in_dialling_order(vec![a, b, c, x, y], Some(y)), [y, a, x, b, c]);
+    }
 
     #[tokio::test]
     async fn slow_dns_lookup_is_reported_and_result_kept() {
