@@ -3,6 +3,7 @@
 //!
 //! All clients have only the documented ACL. The rows of a table run side by side, because they mostly wait.
 
+mod cluster;
 mod elections;
 mod fixture;
 mod healthy;

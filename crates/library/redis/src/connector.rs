@@ -9,10 +9,10 @@ use std::time::Duration;
 use quorate_proto::{Moment, Primary, TrustServers};
 
 use super::error::{Cause, VoterError, VoterErrorKind};
-use super::group::{PrimaryLocator, own_id};
+use super::group::{MemberInfo, PrimaryLocator, ask_node, own_id};
 use super::login::{Authenticator, PushHandler};
-use super::settings::Address;
-use super::transport::Dialer;
+use super::settings::{Address, Group};
+use super::transport::{Dialer, first_success};
 use super::voter_connection::VoterConnection;
 use super::{Secret, VoterSettings, lock};
 
@@ -28,11 +28,11 @@ pub(super) enum ServerKind {
 
 impl ServerKind {
     /// The `mode` that a server of this kind reports in `HELLO`.
-    fn mode(&self) -> &'static str {
+    fn mode(&self, primary_info: &PrimaryInfo) -> &'static str {
         match self {
             Self::Sentinel => "sentinel",
             Self::Node => "cluster",
-            Self::DiscoveredPrimary(members) if members.key_prefix.is_some() => "cluster",
+            Self::DiscoveredPrimary(_) | Self::Standalone if primary_info.is_cluster() => "cluster",
             Self::DiscoveredPrimary(_) | Self::Standalone => "standalone",
         }
     }
@@ -43,6 +43,11 @@ impl ServerKind {
 
     pub(super) fn members(&self) -> Option<&Arc<PrimaryLocator>> {
         if let Self::DiscoveredPrimary(members) = self { Some(members) } else { None }
+    }
+
+    /// The Sentinels or cluster nodes, if a majority of them must confirm the primary.
+    pub(super) fn witnesses(&self) -> Option<&Arc<PrimaryLocator>> {
+        self.members().filter(|members| members.group.has_witnesses())
     }
 }
 
@@ -62,6 +67,16 @@ pub(super) struct PrimaryInfo {
 }
 
 impl PrimaryInfo {
+    fn new(named: &MemberInfo, group: &Group, key_prefix: Option<Arc<str>>) -> Self {
+        let primary = named.witness_report.primary.clone();
+        let epoch = if group.has_witnesses() { primary.epoch } else { 0 };
+        Self { primary: Some(primary), epoch, run_id: Arc::new(Mutex::new(named.run_id.clone())), key_prefix }
+    }
+
+    pub(super) fn is_cluster(&self) -> bool {
+        self.key_prefix.is_some()
+    }
+
     /// Translates a key to its name on this server. In a cluster the key prefix is the hash tag, so that all
     /// its keys share a slot.
     pub(super) fn key<'a>(&self, key: &'a str) -> Cow<'a, str> {
@@ -85,7 +100,7 @@ impl PrimaryInfo {
     /// Whether a failover or resharding may have moved the voter here from another server, whose history this
     /// server does not know.
     pub(super) fn may_have_moved(&self) -> bool {
-        self.epoch > 0 || self.key_prefix.is_some()
+        self.epoch > 0 || self.is_cluster()
     }
 }
 
@@ -95,6 +110,15 @@ pub(super) fn not_a_cluster_node_error() -> VoterError {
         .with_cause(Cause::Standalone)
         .with_problem("it is not a node of a cluster")
         .with_remedy("write redis:// for this server alone")
+}
+
+/// A connection that has logged in, but is not prepared for requests yet.
+pub(super) struct LoggedIn {
+    pub(super) connection: Box<VoterConnection>,
+    /// The password that the server has accepted.
+    password: Option<Secret>,
+    /// The `mode` that the server reports in `HELLO`.
+    mode: String,
 }
 
 /// Opens connections to a voter: finds its server, logs in, and checks that the server is of the expected
@@ -146,9 +170,9 @@ impl Connector {
         on_push: &PushHandler,
     ) -> Result<Arc<VoterConnection>, VoterError> {
         let Some(members) = self.kind.members() else {
-            return self
-                .open(&self.settings.endpoint.address, PrimaryInfo::default(), command_timeout, on_push)
-                .await;
+            let address = &self.settings.endpoint.address;
+            let logged_in = self.log_in(address, &PrimaryInfo::default(), command_timeout, on_push).await?;
+            return self.make_ready(logged_in).await;
         };
 
         let named = members.find(timeout).await.inspect_err(|error| {
@@ -160,64 +184,85 @@ impl Connector {
         })?;
         self.dialer.record_connect_progress();
 
-        let primary = named.witness_report.primary.clone();
-        let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
-        let run_id = Arc::new(Mutex::new(named.run_id.clone()));
-        let primary_info =
-            PrimaryInfo { primary: Some(primary), epoch, run_id, key_prefix: members.key_prefix.clone() };
-
-        // A node may list an outdated address for itself, so first try the address at which it responded.
-        // `open` checks the node's ID.
-        if let Some(address) = named.queried_address.as_ref().filter(|address| **address != named.address)
-            && let Ok(connection) = self.open(address, primary_info.clone(), command_timeout, on_push).await
-        {
-            return Ok(connection);
-        }
-
-        let opened = match (
-            self.open(&named.address, primary_info.clone(), command_timeout, on_push).await,
-            &named.ip_address,
-        ) {
-            (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
-                self.open(address, primary_info, command_timeout, on_push).await
-            }
-            (opened, _) => opened,
+        let primary_info = PrimaryInfo::new(&named, &members.group, members.key_prefix.clone());
+        let opened = match self.log_in_at_primary(&named, &primary_info, command_timeout, on_push).await {
+            Ok(logged_in) => self.make_ready(logged_in).await,
+            Err(error) => Err(error),
         };
         opened.map_err(|error| error.and(&format!("at the primary, {}", named.address.server())))
     }
 
-    async fn open(
+    /// Logs in to the server that a process would use for this key prefix if it started now: a standalone server,
+    /// or the primary of the cluster to which the address leads. Only for a voter without witnesses.
+    pub(super) async fn log_in_anew(
         &self,
-        address: &Address,
-        primary_info: PrimaryInfo,
+        key_prefix: &str,
         command_timeout: Duration,
         on_push: &PushHandler,
-    ) -> Result<Arc<VoterConnection>, VoterError> {
-        let (connection, password) = self.log_in(address, &primary_info, command_timeout, on_push).await?;
-        self.make_ready(connection, password, primary_info).await
+    ) -> Result<LoggedIn, VoterError> {
+        let configured = &self.settings.endpoint.address;
+        let (addresses, may_be_standalone) = match configured {
+            Address::Group(group) => (group.members().collect(), false),
+            _ => (vec![configured.clone()], true),
+        };
+        let greet =
+            |address| async move { Ok((self.greet(&address, command_timeout, on_push).await?, address)) };
+        let (first, address) = first_success(addresses.into_iter().map(greet).collect()).await?;
+
+        let group = match (first.mode.as_str(), Group::from_cluster_address(configured)) {
+            ("standalone", _) if may_be_standalone => {
+                return self.select(first, PrimaryInfo::default()).await;
+            }
+            ("cluster", Some(group)) => group,
+            (mode, _) => return Err(self.wrong_mode_error(mode)),
+        };
+        let named = ask_node(&first.connection, &address, &group, key_prefix).await?;
+        let primary_info = PrimaryInfo::new(&named, &group, Some(key_prefix.into()));
+        if named.is_from_primary() {
+            return self.select(first, primary_info).await;
+        }
+        self.log_in_at_primary(&named, &primary_info, command_timeout, on_push).await
     }
 
-    /// Logs in to a server of the expected kind, and selects the database. Also returns the accepted password.
-    pub(super) async fn log_in(
+    /// Logs in to the primary that a Sentinel or cluster node has named.
+    async fn log_in_at_primary(
+        &self,
+        named: &MemberInfo,
+        primary_info: &PrimaryInfo,
+        command_timeout: Duration,
+        on_push: &PushHandler,
+    ) -> Result<LoggedIn, VoterError> {
+        // A node may list an outdated address for itself, so first try the address at which it responded.
+        // `log_in` checks the node's ID.
+        if let Some(address) = named.queried_address.as_ref().filter(|address| **address != named.address)
+            && let Ok(logged_in) = self.log_in(address, primary_info, command_timeout, on_push).await
+        {
+            return Ok(logged_in);
+        }
+
+        match (self.log_in(&named.address, primary_info, command_timeout, on_push).await, &named.ip_address) {
+            (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
+                self.log_in(address, primary_info, command_timeout, on_push).await
+            }
+            (logged_in, _) => logged_in,
+        }
+    }
+
+    /// Logs in to a server of the expected kind, and selects the database.
+    async fn log_in(
         &self,
         address: &Address,
         primary_info: &PrimaryInfo,
         command_timeout: Duration,
         on_push: &PushHandler,
-    ) -> Result<(Box<VoterConnection>, Option<Secret>), VoterError> {
-        let (mut connection, password) = self
-            .authenticator
-            .log_in(&self.settings, &self.dialer, address, command_timeout, on_push)
-            .await?;
-        self.dialer.record_connect_progress();
-
-        let mode = connection.hello().await?;
-        self.dialer.record_connect_progress();
-        if mode != self.kind.mode() {
+    ) -> Result<LoggedIn, VoterError> {
+        let logged_in = self.greet(address, command_timeout, on_push).await?;
+        let LoggedIn { connection, mode, .. } = &logged_in;
+        if mode != self.kind.mode(primary_info) {
             if matches!(self.kind, ServerKind::Standalone) && mode == "cluster" {
                 self.is_cluster.store(true, Ordering::Relaxed);
             }
-            return Err(self.wrong_mode_error(&mode));
+            return Err(self.wrong_mode_error(mode));
         }
 
         if let Some(primary) = &primary_info.primary
@@ -231,23 +276,48 @@ impl Connector {
             )
             .with_remedy(remedy));
         }
-
-        if self.kind.votes() {
-            connection.select(&self.settings.endpoint).await?;
-            self.dialer.record_connect_progress();
-        }
-        Ok((Box::new(connection), password))
+        self.select(logged_in, primary_info.clone()).await
     }
 
-    /// Prepares a connection from [`Self::log_in`] for requests, and keeps it logged in.
+    /// Logs in to a server of any kind.
+    async fn greet(
+        &self,
+        address: &Address,
+        command_timeout: Duration,
+        on_push: &PushHandler,
+    ) -> Result<LoggedIn, VoterError> {
+        let (mut connection, password) = self
+            .authenticator
+            .log_in(&self.settings, &self.dialer, address, command_timeout, on_push)
+            .await?;
+        self.dialer.record_connect_progress();
+
+        let mode = connection.hello().await?;
+        self.dialer.record_connect_progress();
+        Ok(LoggedIn { connection: Box::new(connection), password, mode })
+    }
+
+    /// Selects the database, and the names that keys have on this server.
+    async fn select(
+        &self,
+        mut logged_in: LoggedIn,
+        primary_info: PrimaryInfo,
+    ) -> Result<LoggedIn, VoterError> {
+        if self.kind.votes() {
+            logged_in.connection.primary_info = primary_info;
+            logged_in.connection.select(&self.settings.endpoint).await?;
+            self.dialer.record_connect_progress();
+        }
+        Ok(logged_in)
+    }
+
+    /// Prepares a connection for requests, and keeps it logged in.
     pub(super) async fn make_ready(
         &self,
-        mut connection: Box<VoterConnection>,
-        password: Option<Secret>,
-        primary_info: PrimaryInfo,
+        LoggedIn { mut connection, password, .. }: LoggedIn,
     ) -> Result<Arc<VoterConnection>, VoterError> {
         if self.kind.votes() {
-            connection.prepare_for_voting(primary_info).await?;
+            connection.prepare_for_voting().await?;
         }
         let connection: Arc<VoterConnection> = connection.into();
         self.authenticator.keep_logged_in(&self.settings, &connection, password, connection.command_timeout);
@@ -280,8 +350,7 @@ impl Connector {
         connection: &VoterConnection,
         timeout: Duration,
     ) -> Result<(), VoterError> {
-        let members = self.kind.members().filter(|members| members.group.has_witnesses());
-        let (Some(members), Some(primary)) = (members, &connection.primary_info.primary) else {
+        let (Some(members), Some(primary)) = (self.kind.witnesses(), &connection.primary_info.primary) else {
             return Ok(());
         };
         let named = members.find(timeout).await?;

@@ -22,7 +22,7 @@ use tokio::sync::watch;
 
 use self::discovered::Discovered;
 pub use self::member::MemberInfo;
-pub(super) use self::member::own_id;
+pub(super) use self::member::{ask_node, own_id};
 use self::query::WitnessQuery;
 use super::connector::ServerKind;
 use super::connector::not_a_cluster_node_error;
@@ -230,9 +230,18 @@ impl PrimaryLocator {
         }
     }
 
+    /// Forgets the nodes of the cluster from which the voter's address has moved.
+    pub(super) fn forget_nodes(&self) {
+        *lock(&self.last) = None;
+    }
+
     /// Finds the primary of a cluster whose URL names fewer than three nodes. The response with the highest
     /// configuration epoch wins. If that response is outdated, the named node replies `MOVED`.
     async fn query_any(&self, timeout: Duration) -> PrimaryResult {
+        // The address may have moved, and a new connection counts as a check of it (protocol.md §14).
+        for open in self.configured.iter().filter_map(|member| member.root.connected()) {
+            open.set_broken();
+        }
         let last = lock(&self.last).clone();
         let others = last.iter().flat_map(|last| &last.nodes).take(MAX_OTHER_NODES);
         let others = others.map(|address| self.member(address.clone()));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::join;
 use quorate_proto::{Peer, Primary, WitnessReport};
 
-use super::cluster_nodes::Node;
+use super::cluster_nodes::{Node, slot_of};
 use crate::Voter;
 use crate::error::{VoterError, VoterErrorKind};
 use crate::settings::{Address, Group};
@@ -45,7 +45,7 @@ pub struct MemberInfo {
 impl MemberInfo {
     /// Whether the responding node is itself the primary. Such a response is less reliable: a node that
     /// restarts at another address keeps listing its old address, while other nodes learn the new address.
-    pub(super) fn is_from_primary(&self) -> bool {
+    pub(crate) fn is_from_primary(&self) -> bool {
         self.witness_report.witness == self.witness_report.primary.server
     }
 }
@@ -53,6 +53,16 @@ impl MemberInfo {
 /// The id of the node that has written this `CLUSTER NODES`.
 pub(crate) fn own_id(nodes: &str) -> Option<&str> {
     nodes.lines().filter_map(Node::parse).find(|node| node.has_flag("myself")).map(|node| node.id)
+}
+
+/// Asks the node at `address`, to which `connection` leads, for the owner of a key prefix's slot.
+pub(crate) async fn ask_node(
+    connection: &VoterConnection,
+    address: &Address,
+    group: &Group,
+    key_prefix: &str,
+) -> Result<MemberInfo, VoterError> {
+    from_cluster_nodes(&connection.cluster_nodes().await?, address, group, slot_of(key_prefix))
 }
 
 /// Asks a Sentinel for the primary, or a cluster node for the owner of `slot`.

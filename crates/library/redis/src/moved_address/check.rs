@@ -7,7 +7,6 @@ use quorate_proto::moved_address::{Check, CheckFailure, Finding, is_other_primar
 use quorate_proto::{Operation, TrustServers, VoterResponse};
 
 use super::TaskContext;
-use crate::connector::PrimaryInfo;
 use crate::voter_connection::VoterConnection;
 use crate::{ScopedRequest, VoterError, VoterErrorKind, wire};
 
@@ -63,23 +62,22 @@ impl RunningCheck {
     async fn find_server(&self, check: &Check) -> Result<Finding<Arc<VoterConnection>>, VoterError> {
         let TaskContext { voter, old, scope, .. } = &self.0;
         let connector = &voter.check_connector;
-        let settings = &connector.settings;
-        let (address, on_push) = (&settings.endpoint.address, voter.push_handler());
-        let (new, password) =
-            connector.log_in(address, &PrimaryInfo::default(), old.command_timeout, &on_push).await?;
+        let key_prefix = scope.prefix().strip_suffix(':').unwrap_or_default();
+        let logged_in = connector.log_in_anew(key_prefix, old.command_timeout, &voter.push_handler()).await?;
+        let new = &logged_in.connection;
         if new.is_replica {
             return Ok(Finding::NoMove);
         }
 
         // By default no two servers show one instance, so one poll usually suffices.
-        if settings.trust == TrustServers::None
-            && let VoterResponse::Observed(there) = self.poll(&new).await?
+        if connector.settings.trust == TrustServers::None
+            && let VoterResponse::Observed(there) = self.poll(new).await?
             && Some(there.memory.instance) == check.instance
         {
             return Ok(Finding::NoMove);
         }
         let (VoterResponse::Observed(before), there, VoterResponse::Observed(after)) =
-            (self.poll(old).await?, self.poll(&new).await?, self.poll(old).await?)
+            (self.poll(old).await?, self.poll(new).await?, self.poll(old).await?)
         else {
             return Ok(Finding::NoMove);
         };
@@ -90,7 +88,7 @@ impl RunningCheck {
         old.suspend_turns(scope, check.ttl).await;
         // The first lock on that server must wait, so that all holders can reserve in time.
         new.load_marker().await?;
-        let connection = connector.make_ready(new, password, PrimaryInfo::default()).await?;
+        let connection = connector.make_ready(logged_in).await?;
         Ok(Finding::Moved { connection, ours: after.memory.instance })
     }
 

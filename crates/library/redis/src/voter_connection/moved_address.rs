@@ -16,7 +16,7 @@ impl VoterConnection {
     /// Whether no other client has taken a turn within `turn`, or one has found a move. An error counts as yes, so
     /// that a full server is checked, too.
     pub(crate) async fn take_turn(&self, scope: &Scope, turn: Duration) -> bool {
-        let key = turn_key(scope);
+        let key = self.turn_key(scope);
         let (taken, value) = join(
             self.send(cmd("SET").arg(&[&key, "1", "NX", "PX"]).arg(whole_ms(turn))),
             self.send(cmd("GET").arg(&key)),
@@ -27,12 +27,12 @@ impl VoterConnection {
 
     /// Lets all holders on this server check without a turn for `ttl`, because each must reserve its own names.
     pub(crate) async fn suspend_turns(&self, scope: &Scope, ttl: Duration) {
-        let _ = self.send(cmd("SET").arg(&[&turn_key(scope), MOVED, "PX"]).arg(whole_ms(ttl))).await;
+        let _ = self.send(cmd("SET").arg(&[&self.turn_key(scope), MOVED, "PX"]).arg(whole_ms(ttl))).await;
     }
 
     /// Notes a reservation under [`Scope::reservations_key`]. Errors are ignored, because no holder relies on the note.
     pub(crate) async fn note_reservation(&self, scope: &Scope, ttl: Duration) {
-        let key = scope.reservations_key();
+        let key = self.primary_info.key(&scope.reservations_key()).into_owned();
         let _ = join(
             self.send(cmd("HSET").arg(&key).arg(whole_ms(ttl)).arg(scope.election())),
             self.send(cmd("PEXPIRE").arg(&key).arg(whole_ms(MAX_TTL))),
@@ -56,8 +56,8 @@ impl VoterConnection {
         let reply = self.evaluate_in_layout(&OPERATIONS, command).await?;
         Ok(self.responses(reply, 1)?.pop().unwrap_or_default())
     }
-}
 
-fn turn_key(scope: &Scope) -> String {
-    format!("{}checked", scope.prefix())
+    fn turn_key(&self, scope: &Scope) -> String {
+        self.primary_info.key(&format!("{}checked", scope.prefix())).into_owned()
+    }
 }
