@@ -1,4 +1,4 @@
-//! Set-ups whose address has not moved. The checks must stop no work, and show in no log line or error metric.
+//! Set-ups whose address has not moved. The checks must stop no work, and are reported only while they fail.
 
 use std::net::Ipv4Addr;
 use std::time::Duration;
@@ -16,6 +16,8 @@ use super::{FOLLOWS, MOVED, TTL, assert_logged, side_by_side};
 
 /// No request times out on a busy machine.
 const LONG_TTL: Duration = Duration::from_secs(20);
+const CHECKS_FAIL: &str = "cannot check whether the voter's address has moved";
+const CHECKS_WORK: &str = "the voter's address can be checked again";
 
 #[derive(Clone, Copy, Debug)]
 enum Setup {
@@ -47,10 +49,15 @@ fn await_checks(fixture: &mut Fixture) {
     assert!(fixture.address.accepted() > connections, "the leader has not checked");
 }
 
-/// The warnings and errors in the log, and the error counters that are not 0.
+fn shows_failing_checks(fixture: &Fixture) -> bool {
+    fixture.candidate("leader").metric("quorate_voter_address_check_failing{voter=\"a\"}") > 0.0
+}
+
+/// The warnings and errors in the log, except about failing checks, and the error counters that are not 0.
 fn complaints(agent: &Agent) -> Vec<String> {
     let log = agent.log();
     let lines = log.lines().filter(|line| line.contains("\"WARN\"") || line.contains("\"ERROR\""));
+    let lines = lines.filter(|line| !line.contains(CHECKS_FAIL));
     let metrics = agent.send_request("/metrics").1;
     let counters = metrics.lines().filter(|line| line.starts_with("quorate_voter_errors_total"));
     lines.chain(counters.filter(|line| !line.ends_with(" 0"))).map(str::to_owned).collect()
@@ -58,7 +65,7 @@ fn complaints(agent: &Agent) -> Vec<String> {
 
 #[test]
 #[ignore = "tier 2"]
-fn checks_go_unnoticed_whatever_happens_to_new_connections() {
+fn checks_do_no_harm_and_failure_is_logged_once() {
     let rows = [
         Setup::Plain,
         Setup::SeveralProxies,
@@ -94,6 +101,15 @@ fn checks_go_unnoticed_whatever_happens_to_new_connections() {
             Setup::FullServer => run(&["CONFIG", "SET", "maxmemory", "1"]),
         }
         await_checks(&mut fixture);
+        let fails = matches!(
+            setup,
+            Setup::NewConnectionsAreRefused
+                | Setup::NewConnectionsHang
+                | Setup::MaxClients
+                | Setup::ChangedPassword
+        );
+        fixture.watch_until("the metric is right", |all| shows_failing_checks(all) == fails, 2 * LONG_TTL);
+        assert_logged(fixture.candidate("leader"), [(CHECKS_FAIL, fails.into())]);
         fixture.assert_never_stopped("leader");
         assert_eq!(fixture.candidates.iter().map(complaints).collect::<Vec<_>>(), before);
 
@@ -102,6 +118,32 @@ fn checks_go_unnoticed_whatever_happens_to_new_connections() {
         fixture.await_leader();
         assert_logged(fixture.candidate("standby"), [(MOVED, 0)]);
     });
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn failing_checks_show_in_log_metric_and_check_until_they_work() {
+    let mut fixture = Fixture::new(Target::Empty);
+    fixture.elect();
+    let check = |all: &Fixture| {
+        let output = quorate(&["check", "--election=orders"], [("a", all.old.url())]).output().unwrap();
+        String::from_utf8(output.stdout).unwrap()
+    };
+    assert!(!check(&fixture).contains("cannot check"));
+
+    let closed = ReservedPort::new().unwrap();
+    fixture.address.redirect_new_connections(closed.number());
+    await_checks(&mut fixture);
+    await_checks(&mut fixture);
+    eventually("`check` reports it", || {
+        check(&fixture).contains("cannot check whether the address has moved")
+    });
+    eventually("the metric shows it", || shows_failing_checks(&fixture));
+
+    fixture.address.redirect_new_connections(fixture.old.port());
+    eventually("the checks work again", || !shows_failing_checks(&fixture));
+    assert_logged(fixture.candidate("leader"), [(CHECKS_FAIL, 1), (CHECKS_WORK, 1)]);
+    fixture.assert_acl_sufficed();
 }
 
 #[test]
@@ -124,7 +166,7 @@ fn data_loss_is_not_taken_for_move() {
 
         await_checks(&mut fixture);
         fixture.assert_never_stopped("leader");
-        assert_logged(fixture.candidate("leader"), [(MOVED, 0)]);
+        assert_logged(fixture.candidate("leader"), [(MOVED, 0), (CHECKS_FAIL, 0)]);
         assert_eq!(complaints(fixture.candidate("leader")), before);
     });
 }

@@ -159,9 +159,10 @@ impl<C: Clone> AddressState<C> {
         })
     }
 
-    /// Records what the running check has found (M2, M7).
-    pub fn on_finding(&mut self, now: Moment, finding: Finding<C>) {
-        self.failure = None;
+    /// Records what the running check has found (M2, M7). Returns whether checks keep failing: this one and the
+    /// one before have failed, or this one was refused. A single failure may be a lost packet.
+    pub fn on_finding(&mut self, now: Moment, finding: Finding<C>) -> bool {
+        let has_failed_before = self.failure.take().is_some();
         match finding {
             Finding::Moved { connection, ours } => {
                 self.other = Some(OtherServer::found(now, connection, ours, self.other.take()));
@@ -172,6 +173,7 @@ impl<C: Clone> AddressState<C> {
             }
             Finding::Failed(failure) => self.failure = Some(failure),
         }
+        self.failure.is_some_and(|failure| has_failed_before || failure == CheckFailure::Refused)
     }
 
     /// Ends the running check. A check that got no turn, or was cancelled, ends without a finding.

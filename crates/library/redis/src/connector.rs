@@ -147,6 +147,8 @@ impl Connector {
     pub(super) fn for_checks(&self) -> Self {
         let authenticator = self.authenticator.with_same_password();
         let dialer = self.dialer.with_same_last_address();
+        // Checks run only next to a working connection, so their errors are not due to the URL's scheme.
+        dialer.record_success();
         Self {
             authenticator,
             dialer,

@@ -50,6 +50,8 @@ pub struct Inspection {
     /// How many connections are subscribed to the election's release notifications; `None` if the user may
     /// not ask.
     pub listeners: Option<u64>,
+    /// Why some process has lately been unable to check whether the voter's address has moved.
+    pub address_check_failure: Option<VoterErrorKind>,
     /// The certificate that expires next among those that the server has presented.
     pub server_certificate: Option<CertificateValidity>,
     /// The certificate that expires next in `tls.certFile`.
@@ -118,7 +120,8 @@ impl Inspector<'_> {
 
                 let channels = [self.scope.notification_channel().to_owned()];
                 let listeners = connection.listeners(&channels).await.ok();
-                let backlog_ttl = connection.backlog_ttl().await;
+                let (backlog_ttl, address_check_failure) =
+                    future::join(connection.backlog_ttl(), connection.failing_checks(self.scope)).await;
                 let subscribe_error = connection.subscribe(&channels).await.err();
                 if subscribe_error.is_none() {
                     match connection.unsubscribe(&channels).await {
@@ -139,6 +142,7 @@ impl Inspector<'_> {
                     backlog_ttl,
                     subscription_error: subscribe_error,
                     listeners,
+                    address_check_failure,
                     server_certificate: self.voter.shared().connector.dialer.certificate(),
                     client_certificate: CertificateValidity::of_client(self.voter.address().tls()).await,
                 })

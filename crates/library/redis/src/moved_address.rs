@@ -1,5 +1,5 @@
 //! The I/O for an address that moves (protocol.md §14): runs the checks and sends the reservations that
-//! [`quorate_proto::moved_address`] asks for. A check or reservation that fails or is slow changes nothing.
+//! [`quorate_proto::moved_address`] asks for. A check or reservation that fails or is slow changes no decision.
 
 mod check;
 mod reservation;

@@ -191,7 +191,10 @@ impl Voter {
     pub fn warnings(&self, scope: &Scope) -> Warnings {
         let shared = self.shared();
         let notifications = shared.subscriptions.failure(scope.keys.notification()).map(Box::new);
+        let checks_fail_until = *lock(&shared.checks_fail_until);
         Warnings {
+            are_address_checks_failing: checks_fail_until
+                .is_some_and(|until| clock::now().at.is_before(until)),
             subscription: notifications,
             password: shared.connector.authenticator.password_error().map(Box::new),
             hidden_sentinels: self

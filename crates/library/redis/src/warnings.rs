@@ -13,4 +13,6 @@ pub struct Warnings {
     /// Why the Sentinels that the URL does not name cannot be asked; one Sentinel decides which server is the
     /// primary.
     pub hidden_sentinels: Option<Box<VoterError>>,
+    /// Whether the checks for a moved address keep failing. The voter logs the reason itself.
+    pub are_address_checks_failing: bool,
 }

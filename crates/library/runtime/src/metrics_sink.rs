@@ -132,6 +132,13 @@ pub enum MetricEvent {
         /// Whether a single Sentinel now decides which server is the primary.
         are_hidden: bool,
     },
+    /// The present state of the checks for a moved address.
+    AddressChecks {
+        /// The voter whose address is checked.
+        voter: VoterIndex,
+        /// Whether the checks keep failing.
+        are_failing: bool,
+    },
     /// The work of a term has ended completely.
     WorkEnded(WorkEnd),
     /// The work of a term ended by itself with an error.

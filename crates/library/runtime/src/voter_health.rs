@@ -271,6 +271,9 @@ impl VoterHealth {
         let Some(entry) = self.voters.get_mut(voter) else { return };
         let before = std::mem::replace(&mut entry.warnings, warnings);
 
+        // Record this even if it is unchanged: the lock that saw the checks fail may have ended.
+        let are_failing = entry.warnings.are_address_checks_failing;
+        metrics_sink.record(MetricEvent::AddressChecks { voter, are_failing });
         let are_hidden = entry.warnings.hidden_sentinels.is_some();
         if are_hidden != before.hidden_sentinels.is_some() {
             metrics_sink.record(MetricEvent::HiddenSentinels { voter, are_hidden });

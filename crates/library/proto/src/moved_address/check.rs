@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::MAX_ROUND_TRIPS;
+use super::{MAX_ROUND_TRIPS, SLOW_INTERVAL};
 use crate::{Instance, Observation, VoterResponse};
 
 /// The longest pause between two tries for a turn is the TTL divided by this: 200 ms by default.
@@ -59,6 +59,12 @@ impl Check {
     #[must_use]
     pub fn timeout(&self, round_trip: Duration) -> Duration {
         self.patience + round_trip * MAX_ROUND_TRIPS
+    }
+
+    /// For how long a failure of this check is shown: until the next one has ended, if the process needs one.
+    #[must_use]
+    pub fn failure_lifetime(&self) -> Duration {
+        2 * self.ttl.max(SLOW_INTERVAL)
     }
 
     /// The pause before the next try for a turn.

@@ -32,10 +32,11 @@ fn send(state: &mut State, second: u64, kind: LeaseRequestKind) -> Option<Check>
     state.begin_check_if_due(at(second), request(kind).trigger("a", true))
 }
 
-fn run_check(state: &mut State, second: u64, finding: Finding<()>) {
+fn run_check(state: &mut State, second: u64, finding: Finding<()>) -> bool {
     send(state, second, Renewal).unwrap();
-    state.on_finding(at(second), finding);
+    let keeps_failing = state.on_finding(at(second), finding);
     state.end_check();
+    keeps_failing
 }
 
 /// The state after a check has found the other server at each of these times.
@@ -91,6 +92,15 @@ fn refused_login_is_retried_after_minute() {
     assert!(state.has_moved());
     assert_eq!(send(&mut state, 67, Renewal), None);
     assert!(send(&mut state, 68, Renewal).is_some());
+}
+
+#[test]
+fn checks_keep_failing_after_second_failure_or_first_refusal() {
+    let mut state = State::new(at(0));
+    assert!(!run_check(&mut state, 4, Finding::Failed(CheckFailure::Other)));
+    assert!(run_check(&mut state, 8, Finding::Failed(CheckFailure::TimedOut)));
+    assert!(!run_check(&mut state, 12, Finding::NoMove));
+    assert!(run_check(&mut state, 16, Finding::Failed(CheckFailure::Refused)));
 }
 
 #[test]

@@ -1,14 +1,16 @@
 //! Finds out whether a new connection reaches the same server as the open one.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use quorate_host::{clock, random};
+use quorate_host::{clock, random, task};
 use quorate_proto::moved_address::{Check, CheckFailure, Finding, is_other_primary};
 use quorate_proto::{Operation, TrustServers, VoterResponse};
 
 use super::TaskContext;
+use crate::connector::Connector;
 use crate::voter_connection::VoterConnection;
-use crate::{ScopedRequest, VoterError, VoterErrorKind, wire};
+use crate::{ScopedRequest, VoterError, VoterErrorKind, lock, wire};
 
 /// Dropping this value ends the check, also if its task is dropped with its tokio runtime.
 pub(super) struct RunningCheck(pub(super) TaskContext);
@@ -21,19 +23,21 @@ impl RunningCheck {
         if check.needs_turn && tokio::time::timeout(limit, self.wait_for_turn(&check)).await != Ok(true) {
             return;
         }
-        let finding = match tokio::time::timeout(limit, self.find_server(&check)).await {
-            Ok(outcome) => outcome.unwrap_or_else(|error| Finding::Failed(classify(&error))),
-            Err(_) => Finding::Failed(CheckFailure::TimedOut),
-        };
-
-        let change = self.0.update(|state| {
+        let outcome = tokio::time::timeout(limit, self.find_server(&check)).await;
+        let outcome = outcome.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout)));
+        let error = outcome.as_ref().err().cloned();
+        let finding = outcome.unwrap_or_else(|error| Finding::Failed(classify(&error)));
+        let (keeps_failing, change) = self.0.update(|state| {
             let had_moved = state.address.has_moved();
-            state.address.on_finding(clock::now().at, finding);
-            (had_moved, state.address.has_moved())
+            let keeps_failing = state.address.on_finding(clock::now().at, finding);
+            (keeps_failing, (had_moved, state.address.has_moved()))
         });
+        if !voter.is_current(old) {
+            return;
+        }
+
         let name = &voter.connector.settings.name;
         match change {
-            _ if !voter.is_current(old) => {}
             (false, true) => tracing::warn!(
                 voter = name,
                 "the voter's address has moved to another server; this process stays on the former server, and \
@@ -44,6 +48,33 @@ impl RunningCheck {
             }
             _ => {}
         }
+        match error {
+            Some(error) if keeps_failing => self.report_failure(error, check.failure_lifetime()),
+            None if lock(&voter.checks_fail_until).take().is_some() => {
+                tracing::info!(voter = name, "the voter's address can be checked again");
+            }
+            _ => {}
+        }
+    }
+
+    /// Shows in the log, in the voter's warnings and at the old server that checks keep failing.
+    fn report_failure(&self, error: VoterError, lifetime: Duration) {
+        let TaskContext { voter, old, scope, .. } = &self.0;
+        let Connector { settings, dialer, .. } = &voter.check_connector;
+        let error = dialer.refine_error(error).for_user(settings.username());
+        if lock(&voter.checks_fail_until).replace(clock::now().at.plus(lifetime)).is_none() {
+            tracing::warn!(
+                voter = settings.name,
+                kind = error.kind.word(),
+                "cannot check whether the voter's address has moved, so two may lead after a move; the open \
+                 connection works, but a new one fails: {error}"
+            );
+        }
+        // Grants may be waiting for the end of this check.
+        let (old, scope) = (Arc::clone(old), scope.clone());
+        task::spawn(tokio::time::timeout(old.command_timeout, async move {
+            old.note_failing_checks(&scope, error.kind, lifetime).await;
+        }));
     }
 
     /// Whether this process may check now.

@@ -7,8 +7,12 @@ use quorate_proto::{ListVersion, MAX_TTL, whole_ms};
 use redis::{Value, cmd};
 
 use super::{OPERATIONS, VoterConnection, text};
-use crate::{Scope, VoterError};
+use crate::{Scope, VoterError, VoterErrorKind};
 
+/// The name, after the key prefix, of the key that a check sets to take its turn.
+const TURN_KEY: &str = "checked";
+/// The name of the key that has the kind of error while the checks of some process keep failing.
+const FAILURE_KEY: &str = "unchecked";
 /// The value of the turn's key after a check has found a move.
 const MOVED: &str = "moved";
 
@@ -16,7 +20,7 @@ impl VoterConnection {
     /// Whether no other client has taken a turn within `turn`, or one has found a move. An error counts as yes, so
     /// that a full server is checked, too.
     pub(crate) async fn take_turn(&self, scope: &Scope, turn: Duration) -> bool {
-        let key = self.turn_key(scope);
+        let key = self.prefix_key(scope, TURN_KEY);
         let (taken, value) = join(
             self.send(cmd("SET").arg(&[&key, "1", "NX", "PX"]).arg(whole_ms(turn))),
             self.send(cmd("GET").arg(&key)),
@@ -27,7 +31,21 @@ impl VoterConnection {
 
     /// Lets all holders on this server check without a turn for `ttl`, because each must reserve its own names.
     pub(crate) async fn suspend_turns(&self, scope: &Scope, ttl: Duration) {
-        let _ = self.send(cmd("SET").arg(&[&self.turn_key(scope), MOVED, "PX"]).arg(whole_ms(ttl))).await;
+        let _ = self
+            .send(cmd("SET").arg(&[&self.prefix_key(scope, TURN_KEY), MOVED, "PX"]).arg(whole_ms(ttl)))
+            .await;
+    }
+
+    /// Notes for `quorate check` why this process's checks fail. Errors are ignored.
+    pub(crate) async fn note_failing_checks(&self, scope: &Scope, kind: VoterErrorKind, lifetime: Duration) {
+        let key = self.prefix_key(scope, FAILURE_KEY);
+        let _ = self.send(cmd("SET").arg(&[&key, kind.word(), "PX"]).arg(whole_ms(lifetime))).await;
+    }
+
+    /// Why the checks of some process have lately failed, if they have.
+    pub(crate) async fn failing_checks(&self, scope: &Scope) -> Option<VoterErrorKind> {
+        let word = text(self.send(cmd("GET").arg(self.prefix_key(scope, FAILURE_KEY))).await.ok()?)?;
+        VoterErrorKind::ALL.iter().copied().find(|kind| kind.word() == word)
     }
 
     /// Notes a reservation under [`Scope::reservations_key`]. Errors are ignored, because no holder relies on the note.
@@ -57,7 +75,7 @@ impl VoterConnection {
         Ok(self.responses(reply, 1)?.pop().unwrap_or_default())
     }
 
-    fn turn_key(&self, scope: &Scope) -> String {
-        self.primary_info.key(&format!("{}checked", scope.prefix())).into_owned()
+    fn prefix_key(&self, scope: &Scope, name: &str) -> String {
+        self.primary_info.key(&format!("{}{name}", scope.prefix())).into_owned()
     }
 }

@@ -81,6 +81,7 @@ families! {
     voter_joining: GaugeVec = gauge("voter_joining", "1 while the voter has lost its data and may not vote yet, else 0", &["voter"]);
     voter_foreign_key: GaugeVec = gauge("voter_foreign_key", "1 while the voter's lease key belongs to a client that is not Quorate and has no TTL, else 0", &["voter"]);
     voter_sentinels_hidden: GaugeVec = gauge("voter_sentinels_hidden", "1 while the voter's other Sentinels cannot be asked, so that one Sentinel decides which server is the primary; else 0", &["voter"]);
+    voter_address_check_failing: GaugeVec = gauge("voter_address_check_failing", "1 while this process's checks whether the voter's address has moved keep failing, so that two may lead after a move; else 0", &["voter"]);
     work_state: GaugeVec = gauge("work_state", "The number of this candidate's elections whose work is in this state here; all 0 without a command", &["state"]);
     work_not_ready: GaugeVec = gauge("work_not_ready_seconds", "How long this leader's work has been in its current unready state; 0 on a standby, while the work is ready, and during a start that the health check allows", &[]);
     revision_failed: GaugeVec = gauge("revision_failed", "1 while this candidate's revision has failed a trial and no new trial is running, else 0", &[]);

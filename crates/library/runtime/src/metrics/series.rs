@@ -71,6 +71,7 @@ struct VoterSeries {
     joining: Gauge,
     foreign_key: Gauge,
     sentinels_hidden: Gauge,
+    address_check_failing: Gauge,
     clock_offset: Gauge,
     amnesia: TimestampedCounter,
     request_duration: SeriesByLabel<OperationKind, Histogram>,
@@ -186,7 +187,8 @@ impl Series {
         for retired in self.info.voters.names().iter().skip(statuses.len()) {
             let Families { voter_up, voter_joining, voter_foreign_key, voter_clock_offset, .. } = families;
             let hidden = &families.voter_sentinels_hidden;
-            for family in [voter_up, voter_joining, voter_foreign_key, voter_clock_offset, hidden] {
+            let failing = &families.voter_address_check_failing;
+            for family in [voter_up, voter_joining, voter_foreign_key, voter_clock_offset, hidden, failing] {
                 // An error means that there is no such series.
                 let _ = family.remove_label_values(&[self.info.election.as_str(), retired]);
             }
@@ -214,6 +216,9 @@ impl VoterSeries {
             joining: families.voter_joining.get_metric_with_label_values(&labels)?,
             foreign_key: families.voter_foreign_key.get_metric_with_label_values(&labels)?,
             sentinels_hidden: families.voter_sentinels_hidden.get_metric_with_label_values(&labels)?,
+            address_check_failing: families
+                .voter_address_check_failing
+                .get_metric_with_label_values(&labels)?,
             clock_offset: families.voter_clock_offset.get_metric_with_label_values(&labels)?,
             amnesia: TimestampedCounter::new(&families.voter_amnesia, &families.last_voter_amnesia, &labels)?,
             request_duration: series_by_label(OperationKind::ALL, |operation| {
@@ -282,6 +287,9 @@ impl MetricsSink for Series {
             MetricEvent::Amnesia { voter } => self.voter(voter, |series| series.amnesia.inc()),
             MetricEvent::HiddenSentinels { voter, are_hidden } => {
                 self.voter(voter, |series| series.sentinels_hidden.set(bool_value(are_hidden)));
+            }
+            MetricEvent::AddressChecks { voter, are_failing } => {
+                self.voter(voter, |series| series.address_check_failing.set(bool_value(are_failing)));
             }
             MetricEvent::WorkEnded(how) => update_series(&self.worker_stops, how, IntCounter::inc),
             MetricEvent::EpochReset(kind) => update_series(&self.epoch_resets, kind, TimestampedCounter::inc),

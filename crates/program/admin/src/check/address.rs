@@ -1,11 +1,14 @@
-//! Findings about a voter's address: whether it leads to exactly one server, and whether a replica could
-//! replace that server.
+//! Findings about a voter's address: whether it leads to exactly one server, whether a replica could
+//! replace that server, and whether candidates would notice that.
+
+use quorate_redis::VoterError;
 
 use super::examine::ExaminedVoter;
 use super::finding::{Findings, Topic};
 
 pub(super) fn check(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
     check_single_backend(voter, findings);
+    report_failing_address_checks(voter, findings);
     if voter.group.is_none() {
         check_replicas(voter, findings);
     }
@@ -43,6 +46,20 @@ fn check_single_backend(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
         )
     };
     findings.failure(Topic::Distinct, what, why, remedy);
+}
+
+fn report_failing_address_checks(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
+    let Some(kind) = voter.inspection.as_ref().ok().and_then(|found| found.address_check_failure) else {
+        return;
+    };
+    let (problem, _) = VoterError::new(kind).advice();
+    findings.warning(
+        Topic::Connection,
+        format!("a candidate cannot check whether the address has moved, because its new connections fail: {problem}"),
+        "after a move it may lead next to another candidate, and it cannot reconnect",
+        "find the candidate by its log or by quorate_voter_address_check_failing, and let it open new connections. \
+         This warning ends two minutes after the last failure, or two TTLs if that is longer",
+    );
 }
 
 fn check_replicas(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
