@@ -225,6 +225,10 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
                 "the leader does not see the pause: the name is {HELD_ON_FORMER_SERVER}"
             ));
         }
+        PauseEvent::MayRemainOnFormerServer => output::print_error(
+            "if a voter's address has moved during the pause, the candidates still wait on its former server, which \
+             keeps the pause: stop that server, and then repeat this command",
+        ),
         PauseEvent::Waiting => {
             output::print_error(
                 "waiting for all candidates to see the pause and for the work to stop, or for a crashed leader's lease to expire",

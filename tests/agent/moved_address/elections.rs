@@ -2,6 +2,7 @@
 
 use quorate_testkit::Version;
 use quorate_testkit::candidate::{Launch, eventually};
+use quorate_testkit::process::quorate;
 
 use super::fixture::{Fixture, Target};
 use super::{FOLLOWS, MOVED, TIME_TO_WIN, TTL, assert_logged, side_by_side};
@@ -149,4 +150,37 @@ fn successor_stays_after_handover_next_to_trusted_copy() {
     fixture.await_reservation();
     fixture.assert_never_stopped("standby");
     assert_logged(fixture.candidate("standby"), [(MOVED, 1)]);
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn resume_after_move_says_that_candidates_wait_on_old_server() {
+    side_by_side([Target::Replica, Target::Empty], |target| {
+        let mut fixture = Fixture::new(target);
+        fixture.elect();
+        let url = fixture.address.url();
+        let run = |arguments: &[&str]| {
+            let mut command = quorate(arguments, [("a", &url)]);
+            command.args(["--election=orders", "--ttl=8s"]).env("QUORATE_TIMING_VOTER_TIMEOUT", "1600ms");
+            let output = command.output().unwrap();
+            assert!(output.status.success(), "{output:?}");
+            String::from_utf8(output.stderr).unwrap()
+        };
+        let cause = "candidates still wait on its former server";
+        run(&["pause", "--for=1h"]);
+        assert!(!run(&["resume"]).contains(cause));
+
+        run(&["pause", "--for=1h"]);
+        fixture.move_address();
+        let printed = run(&["resume"]);
+        assert!(printed.contains(cause), "{printed}");
+
+        // The candidates copy the pause to an empty server.
+        fixture.old.kill();
+        eventually("the new server has the pause, or its end", || {
+            fixture.new.command(&["EXISTS", "quorate:memory:notes:wishes"]).unwrap() == "1"
+        });
+        run(&["resume"]);
+        fixture.await_leader_on_new_server();
+    });
 }

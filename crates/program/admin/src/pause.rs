@@ -75,6 +75,9 @@ pub enum PauseEvent<'a> {
     Namespaces(&'a [String]),
     /// The election is held on the former server of a voter's address, where its holder does not see the pause.
     Reserved,
+    /// `resume` has seen no sign of the candidates. They may use the former server of a voter's address, which
+    /// keeps the pause.
+    MayRemainOnFormerServer,
     /// A leader is still running after a few seconds.
     Waiting,
     /// These elections stay paused after the pause of all elections has ended, because each has a pause of
@@ -343,7 +346,8 @@ pub async fn resume(
         Some(global_pause) => return Err(PauseError::AllPaused(Box::new(global_pause))),
         None => requests.election_pause(&client.election, now),
     };
-    if pause.is_none() && voters.iter().all(|voter| voter.state == VoterCondition::Amnesia) {
+    let are_voters_empty = voters.iter().all(|voter| voter.state == VoterCondition::Amnesia);
+    if pause.is_none() && are_voters_empty {
         progress(PauseEvent::EmptyVoters)?;
     }
 
@@ -366,6 +370,10 @@ pub async fn resume(
     let expects_leader = ends && !all && unknown_name::may_have_candidates(&client).await;
     let next = if expects_leader { waiting::wait_for_next_leader(&client, now).await } else { None };
     let (leader, took_ms) = next.map(|(leader, took)| (leader, whole_ms(took))).unzip();
+    // A promoted replica has the pause, but counts as empty until a candidate polls it.
+    if leader.is_none() && (are_voters_empty || expects_leader) {
+        progress(PauseEvent::MayRemainOnFormerServer)?;
+    }
 
     let election = election.map(str::to_owned);
     Ok(PauseReport {
