@@ -120,6 +120,12 @@ impl<C: Clone> AddressState<C> {
         self.other.is_some()
     }
 
+    /// The connection to the server to which the address has moved, if a move is known.
+    #[must_use]
+    pub fn other_connection(&self) -> Option<C> {
+        Some(self.other.as_ref()?.connection.clone())
+    }
+
     /// Records the response to a poll of `name` on the open connection.
     pub fn on_poll(&mut self, name: &str, observation: &Observation, received: Moment) {
         let instance = *self.instance.insert(observation.memory.instance);

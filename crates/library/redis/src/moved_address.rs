@@ -58,6 +58,11 @@ impl AddressStates {
         }
     }
 
+    /// The connection to the server to which the address has moved, if a move is known.
+    pub(super) fn other_connection(&self, scope: &Scope) -> Option<Arc<VoterConnection>> {
+        self.update(scope, |state| state.address.other_connection())
+    }
+
     fn update<T>(&self, scope: &Scope, update: impl FnOnce(&mut PrefixState) -> T) -> T {
         let mut by_prefix = lock(&self.by_prefix);
         // The entry API would allocate a key for each request.

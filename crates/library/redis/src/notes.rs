@@ -11,6 +11,7 @@ use super::Voter;
 use super::change_notification::ChangeNotification;
 use super::error::{VoterError, VoterErrorKind};
 use super::scope::{KeyNames, Keys, Scope};
+use super::voter_connection::VoterConnection;
 
 /// The maximum length of a note (an auxiliary text that voters store), in bytes.
 pub const MAX_NOTE_BYTES: usize = 1000;
@@ -189,12 +190,11 @@ impl<'a> NotesRequest<'a> {
 
     /// Sends the request, and returns the notes of each key.
     pub(super) async fn send(self, voter: &Voter, timeout: Duration) -> Result<Vec<Vec<Note>>, VoterError> {
-        let Self { keys, max_notes_per_key, writes } = self;
-        let kinds = voter
-            .with_connection(timeout, async |connection| {
-                connection.note(&keys, max_notes_per_key, &writes).await
-            })
-            .await?;
+        voter.with_connection(timeout, async |connection| self.send_on(connection).await).await
+    }
+
+    pub(super) async fn send_on(&self, connection: &VoterConnection) -> Result<Vec<Vec<Note>>, VoterError> {
+        let kinds = connection.note(&self.keys, self.max_notes_per_key, &self.writes).await?;
         let read = |note: &[String]| {
             let [name, text, left] = note else { return None };
             let left = Duration::from_millis(left.parse().ok()?);

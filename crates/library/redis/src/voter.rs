@@ -403,6 +403,17 @@ impl Voter {
         NotesRequest::for_notes(writes)?.send(self, timeout).await
     }
 
+    /// Reads the notes of `key` at the server to which the voter's address has moved, while this process stays on
+    /// the former one. Returns none if no move is known, or that server does not respond within `timeout`.
+    pub async fn notes_on_new_server(&self, scope: &Scope, key: &NotesKey, timeout: Duration) -> Vec<Note> {
+        let reading = async {
+            let new = self.shared().connected()?.address.other_connection(scope)?;
+            let request = NotesRequest::for_notes(&[(key, &[])]).ok()?;
+            tokio::time::timeout(timeout, request.send_on(&new)).await.ok()?.ok()?.pop()
+        };
+        reading.await.unwrap_or_default()
+    }
+
     /// Registers `member`, if given, as a candidate of the election set `group`, and returns all registered
     /// candidates. These entries are short, so a voter keeps more of them than of other notes.
     ///

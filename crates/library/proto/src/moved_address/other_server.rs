@@ -14,7 +14,7 @@ const SETTLING_TIME_OF_OLDER_DATA: Duration = Duration::from_mins(10);
 /// Another primary to which the address has led.
 #[derive(Clone, Debug)]
 pub(super) struct OtherServer<C> {
-    connection: C,
+    pub(super) connection: C,
     /// The instance of the data on the old server.
     pub(super) ours: Instance,
     first_found: Moment,

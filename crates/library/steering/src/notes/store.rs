@@ -121,6 +121,17 @@ impl NoteStore {
         self.send(&self.voters[voter], vec![key(&self.voters[voter].scope)], notes).await
     }
 
+    /// Reads a list at the server to which one voter's address has moved, if this process knows of a move. Waits
+    /// for half the timeout, so that a silent server leaves time for the request that this read accompanies.
+    pub(crate) async fn read_on_new_server(
+        &self,
+        voter: VoterIndex,
+        key: impl Fn(&Scope) -> NotesKey,
+    ) -> Vec<Note> {
+        let ScopedVoter { voter, scope } = &self.voters[voter];
+        voter.notes_on_new_server(scope, &key(scope), self.timeout / 2).await
+    }
+
     /// Like [`Self::exchange`], but waits at most `grace` for the other voters once a quorum has responded.
     pub(crate) async fn exchange_within(
         &self,

@@ -14,7 +14,7 @@ use tokio::sync::{Notify, OnceCell};
 
 use crate::notes::store::{NoteStore, Responses, VoterNotes};
 use crate::operator_requests::OperatorRequests;
-use crate::operator_requests::store::RequestStore;
+use crate::operator_requests::store::{RequestStore, requests_key};
 
 /// How long a read of the pauses waits for the previous read. Limits the reads at a slow voter to 200 a
 /// second.
@@ -84,7 +84,13 @@ impl PauseCheck {
         let VoterReads { next, read_lock } = &self.voters[voter];
         let _turn = tokio::time::timeout(MAX_QUEUE_TIME, read_lock.lock()).await;
         *lock(next) = Arc::default();
-        RequestStore(&self.note_store.clone().with_timeout(timeout)).exchange_at(voter, &[]).await
+        let store = self.note_store.clone().with_timeout(timeout);
+        // After a move, operators reach the new server. Its pauses are not kept, because `resume` goes there, too.
+        let (notes, on_new_server) = tokio::join!(
+            RequestStore(&store).exchange_at(voter, &[]),
+            store.read_on_new_server(voter, requests_key),
+        );
+        Ok(notes?.into_iter().chain(on_new_server).collect())
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod following;
 mod limits;
+mod pauses;
 
 use quorate_sim::oracles::Verdict;
 use quorate_sim::workloads::work;
