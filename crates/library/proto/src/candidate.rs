@@ -189,6 +189,14 @@ impl Candidate {
         self.role() == Role::Electing
     }
 
+    /// Whether an epoch reset is due, and this candidate may perform it. A try must not give up before that because
+    /// of a foreign lease key. The key may be a reservation, whose holder follows only to a server with a floor
+    /// (protocol.md §14).
+    #[must_use]
+    pub fn is_about_to_reset(&self) -> bool {
+        floor::is_about_to_reset(&self.voters)
+    }
+
     /// Whether a notification has reported a release that no poll has shown yet.
     #[must_use]
     pub fn has_notified_release(&self) -> bool {

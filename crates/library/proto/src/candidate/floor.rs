@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::list_change;
 use super::voters::{Incarnation, VoterTracker, Voters};
-use crate::event::VoterIndex;
+use crate::event::{ResetPolicy, VoterIndex};
 use crate::list_version::{ListStage, ListVersion};
 use crate::planted::Bug;
 use crate::record::{TERM_LIMIT, Term};
@@ -38,6 +38,11 @@ pub(super) fn is_reset_due(voters: &Voters) -> bool {
     voters
         .list()
         .can_block_quorum(voters.matching(|tracked| tracked.polls.is_reachable() && tracked.lacks_floor()))
+}
+
+/// See [`super::Candidate::is_about_to_reset`].
+pub(super) fn is_about_to_reset(voters: &Voters) -> bool {
+    voters.any_lacks_floor() && is_reset_due(voters) && voters.settings().on_epoch_reset != ResetPolicy::Halt
 }
 
 /// How long an epoch reset waits for a voter's response, which may still show another list of voters or an

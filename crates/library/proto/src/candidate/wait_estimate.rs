@@ -82,7 +82,9 @@ impl WaitEstimate {
         let watch = tracked.record()?;
         let observed = &watch.observation;
         let since_poll = now.observer_elapsed(tracked.polls.responded().unwrap_or(now));
-        if let LeaseKey::Foreign { left } = observed.key {
+        if let LeaseKey::Foreign { left } = observed.key
+            && !floor::is_about_to_reset(voters)
+        {
             return Some(Self { wait: left?.saturating_sub(since_poll), is_held: true, ..Self::NO_WAIT });
         }
 

@@ -132,7 +132,7 @@ impl<W: Work> Driver<W> {
         }
         let has_waiting_caller = self.core.settings().policy.has_waiting_caller();
         let obstacles = Obstacles {
-            is_taken: !is_leading && self.reporter.handle.view().is_taken(),
+            is_taken: !is_leading && self.reporter.handle.view().is_taken() && !self.core.is_about_to_reset(),
             is_queued: self.queueing.has_queued_behind_others(),
             try_lock_cannot_succeed: wait_estimate.is_some_and(|wait_estimate| {
                 !wait_estimate.depends_on_silent_voter
