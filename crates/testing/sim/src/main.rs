@@ -21,9 +21,12 @@ usage: quorate-sim run FIRST COUNT [WORKLOAD]      checks so many seeds
        quorate-sim replay SEED                     logs one run; RUST_LOG=quorate_sim=info shows only faults and work
 
 With a WORKLOAD, only its seeds count: election, set, lock, jobs, cron, agent or rollouts.
-With moves in its place, only the seeds count in which an address moves.";
+With moves in its place, only the seeds count in which an address moves.
+With minority-moves, only those in which one of several voters moves, and nothing else fails.";
 /// Selects the seeds of all workloads in which an address moves.
 const MOVES: &str = "moves";
+/// Selects those of them in which one of several voters moves, and nothing else fails.
+const MINORITY_MOVES: &str = "minority-moves";
 /// A long run reports its sums after so many seeds.
 const REPORT_INTERVAL: u64 = 100;
 /// Stands for a workload in the report, unless the seeds are selected.
@@ -116,7 +119,7 @@ impl Seeds {
         let count = number(arguments, "COUNT")?;
         let workload = arguments.raw_args()?.next().map(ValueExt::string).transpose()?;
         match workload {
-            Some(name) if name != MOVES && !WORKLOADS.contains(&name.as_str()) => {
+            Some(name) if ![MOVES, MINORITY_MOVES].contains(&name.as_str()) && !WORKLOADS.contains(&name.as_str()) => {
                 Err(format!("{name} is not a workload").into())
             }
             _ if count == 0 => Err("COUNT must be at least 1".into()),
@@ -125,10 +128,11 @@ impl Seeds {
     }
 
     fn scenarios(&self) -> impl Iterator<Item = Scenario> {
-        let is_wanted = |scenario: &Scenario| {
-            self.workload
-                .as_ref()
-                .is_none_or(|name| name == scenario.workload() || name == MOVES && scenario.has_move())
+        let is_wanted = |scenario: &Scenario| match self.workload.as_deref() {
+            None => true,
+            Some(MOVES) => scenario.has_move(),
+            Some(MINORITY_MOVES) => scenario.moves_one_of_several(),
+            Some(name) => name == scenario.workload(),
         };
         (self.first..=u64::MAX).map(Scenario::from_seed).filter(is_wanted).take(self.count)
     }

@@ -63,7 +63,6 @@ pub struct Scenario {
     commands: Commands,
     /// Whether leaders are killed in containers that restart soon. Only in a single election or a rollout.
     kills_containers: bool,
-    /// Only without commands.
     address_move: Option<Move>,
 }
 
@@ -144,14 +143,17 @@ impl Scenario {
             kills_containers: (is_election || matches!(workload, Workload::Rollouts(_))) && rng.u8(..3) == 0,
             address_move: None,
         };
-        if commands == Commands::None && rng.u8(..3) == 0 { scenario.with_move(&mut rng) } else { scenario }
+        if rng.u8(..3) == 0 { scenario.with_move(&mut rng) } else { scenario }
     }
 
-    /// Most moves hit a single voter, and meet no other fault of links or voters, which would excuse much.
+    /// Most moves hit one voter, and meet no other fault of links or voters, which would excuse much.
     fn with_move(self, rng: &mut Rng) -> Self {
-        let address_move = Move::random(rng);
+        let is_changing = matches!(self.commands, Commands::VoterChange { .. });
+        let voters = if is_changing { self.voters } else { rng.choice([1, 1, 1, 3, 3, 5]).unwrap() };
+        let address_move =
+            if voters > 1 && rng.u8(..4) > 0 { Move::of_one_voter(voters, rng) } else { Move::random(rng) };
         Self {
-            voters: rng.choice([1, 1, 1, 3]).unwrap(),
+            voters,
             reach: self.reach.filter(|_| !address_move.is_alone),
             address_move: Some(address_move),
             ..self
@@ -178,6 +180,12 @@ impl Scenario {
         self.address_move.is_some()
     }
 
+    /// Whether the address of one of several voters moves, and nothing else fails.
+    #[must_use]
+    pub fn moves_one_of_several(self) -> bool {
+        self.address_move.is_some_and(|one| one.one_of_several.is_some())
+    }
+
     /// Whether the oracle is meant to apply in a good part of such runs.
     #[must_use]
     pub fn is_covered_by(self, oracle: Oracle) -> bool {
@@ -187,7 +195,8 @@ impl Scenario {
             Oracle::OneHolder | Oracle::Validity | Oracle::LeaseKept => true,
             Oracle::Failover | Oracle::Handover => workload != Workload::Cron,
             Oracle::Churn => matches!(workload, Workload::Election | Workload::Set | Workload::Rollouts(_)),
-            Oracle::Unmoved | Oracle::LargestTerm | Oracle::OneServer => self.has_move(),
+            Oracle::Unmoved | Oracle::LargestTerm => self.has_move(),
+            Oracle::OneServer => self.has_move() && !self.moves_one_of_several(),
             Oracle::CrashRelease => self.kills_containers,
             Oracle::Once => workload == Workload::Cron,
             Oracle::Shown | Oracle::QuickHandover | Oracle::NoBlame => workload == Workload::Election,
@@ -275,7 +284,7 @@ impl Scenario {
             }
 
             let end = if self.workload == Workload::Set { SET_RUN_DURATION } else { RUN_DURATION };
-            let following = self.address_move.map_or(Duration::ZERO, |_| address_moves::FOLLOWING_TIME);
+            let following = self.address_move.map_or(Duration::ZERO, Move::extra_time);
             sleep_until(time::instant(world.scaled(end) + following)).await;
         })
     }

@@ -150,9 +150,9 @@ impl World {
         self.grants.lock().unwrap().ignore_copied(voter, &spare);
     }
 
-    /// Sets `trustServers: data` for the processes that start from now on.
-    pub fn trust_data(&self) {
-        self.history().trust = TrustServers::Data;
+    /// Sets `trustServers` for the processes that start from now on.
+    pub fn trust_servers(&self, trust: TrustServers) {
+        self.history().trust = trust;
     }
 
     /// The name and the URL of each voter.

@@ -1,5 +1,6 @@
 //! The rules for an address that moves while the old server stays up (docs/design/protocol.md §14).
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorate_proto::TrustServers;
@@ -8,6 +9,7 @@ use super::health::Health;
 use super::safety::{has_ended_by, successions};
 use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::addresses::Side;
+use crate::faults::Fault;
 use crate::history::{History, Tenure};
 use crate::process::max_clock_skew;
 use crate::time::{Span, overlap, steps};
@@ -17,11 +19,37 @@ const SETTLING_TIME: Duration = Duration::from_mins(1);
 /// The pauses before a check gets its turn, and its round trips, at any TTL.
 const CHECK_TIME: Duration = Duration::from_millis(400 + 16 * 30);
 
+/// For so long the other voters remember a voter's new server, by clocks that may be fast.
+const REMEMBERED_TIME: Duration = Duration::from_secs(590);
+
+/// Whether two leases are on different servers of a voter, and the other voters need not keep them apart.
+pub(super) fn may_be_split(history: &History, one: &Tenure, other: &Tenure) -> bool {
+    history.are_apart(one, other) && !is_move_harmless(history, one.span.start.max(other.span.start))
+}
+
+/// Whether up to this time only one of several voters has moved, lately, and nothing else has failed. All
+/// promises of safety then hold as without a move.
+pub(super) fn is_move_harmless(history: &History, at: Duration) -> bool {
+    let Some(moved_at) = history.address_changes().min() else { return false };
+    let moves = history.faults.iter().filter_map(|(_, fault)| match fault {
+        Fault::AddressMove(links) => Some(links.voter),
+        _ => None,
+    });
+    let is_harmless = |fault| {
+        matches!(fault, Fault::Kill(_) | Fault::Shutdown(_) | Fault::ScriptFlush(_) | Fault::OldServerStop(_))
+    };
+    [&history.present_voters, &history.former_voters].iter().all(|list| list.len() != 1)
+        && history.trust == TrustServers::None
+        && moves.collect::<BTreeSet<_>>().len() == 1
+        && at < moved_at + REMEMBERED_TIME
+        && Health::of_all(history).apart_from_moves().faults_affecting(&(moved_at..at)).all(is_harmless)
+}
+
 /// Two holders on different servers overlap only until one of them can have noticed the other server.
 pub(super) fn one_server(history: &History, verdict: &mut Verdict) {
     for (next, earlier) in successions(history) {
         let began = next.span.start;
-        for before in earlier.into_iter().filter(|before| history.are_apart(before, next)) {
+        for before in earlier.into_iter().filter(|before| may_be_split(history, before, next)) {
             let is_prevented = has_reserved(history, before, next) || must_check_first(history, next, before);
             let mut together = steps(began..history.ended, history.ttl / 10)
                 .take_while(|&at| !has_ended_by(history, before, at) && !has_ended_by(history, next, at));
@@ -97,7 +125,7 @@ pub(super) fn largest_term(history: &History, verdict: &mut Verdict) {
         // Only the hosts' wall clocks order the terms of two servers.
         let is_ordered = |before: &Tenure| {
             before.span.start + max_clock_skew(next.span.start) < next.span.start
-                || !history.are_apart(before, next)
+                || !may_be_split(history, before, next)
         };
         let excuse = first_excuse! {
             TwoLeaders if earlier.iter().copied().any(has_led_with),
@@ -115,7 +143,7 @@ pub(super) fn largest_term(history: &History, verdict: &mut Verdict) {
 pub(super) fn shares_voters_with_rival(history: &History, tenure: &Tenure) -> bool {
     let is_rival = |other: &Tenure| {
         overlap(&history.while_alive(other.process, &other.span), &tenure.span)
-            && history.are_apart(tenure, other)
+            && may_be_split(history, tenure, other)
     };
     history.present_voters.len() > 1 && history.tenures_of(&tenure.name).any(is_rival)
 }

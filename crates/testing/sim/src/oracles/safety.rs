@@ -6,6 +6,7 @@ use std::time::Duration;
 use quorate_proto::default_fence_margin;
 
 use super::health::Health;
+use super::moves::may_be_split;
 use super::{Oracle, Verdict, first_excuse};
 use crate::faults::{Fault, RestartData};
 use crate::history::{Grant, History, Notice, Tenure};
@@ -18,11 +19,11 @@ pub(super) fn one_holder(history: &History, verdict: &mut Verdict) {
     for (next, earlier) in successions(history) {
         let Some(&last) = earlier.last() else { continue };
         let excuse = first_excuse! {
-            OtherServer if history.are_apart(last, next),
+            OtherServer if may_be_split(history, last, next),
             Stall if next.span.start < history.while_alive(last.process, &last.span).end,
         };
         verdict.is_excused(Oracle::OneHolder, excuse);
-        let Some(before) = earlier.into_iter().rfind(|before| !history.are_apart(before, next)) else {
+        let Some(before) = earlier.into_iter().rfind(|before| !may_be_split(history, before, next)) else {
             continue;
         };
         let is_kept = has_ended_by(history, before, next.span.start) && before.term < next.term;

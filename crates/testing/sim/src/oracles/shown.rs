@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use super::health::Health;
+use super::moves::may_be_split;
 use super::safety::{STOP_GRACE, is_granted_by_majority};
 use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::history::{Grant, History, Sample, Tenure};
@@ -22,7 +23,7 @@ pub(super) fn samples(history: &History, verdict: &mut Verdict) {
         });
         let latest = begun.clone().filter(|tenure| {
             own.is_none_or(|own| {
-                own.span.end < sample.at && Some(own.term) != sample.term || !history.are_apart(own, tenure)
+                own.span.end < sample.at && Some(own.term) != sample.term || !may_be_split(history, own, tenure)
             })
         });
         let latest = latest.max_by_key(|tenure| tenure.term);

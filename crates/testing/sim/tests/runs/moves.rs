@@ -3,7 +3,9 @@
 mod following;
 mod limits;
 mod pauses;
+mod several_voters;
 
+use quorate_proto::TrustServers;
 use quorate_sim::oracles::Verdict;
 use quorate_sim::workloads::work;
 use tokio::sync::watch;

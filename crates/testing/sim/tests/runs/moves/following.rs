@@ -7,7 +7,7 @@ use super::*;
 #[test]
 fn successor_does_not_take_copied_lease_for_live_holder() {
     let history = run_checked(async |world| {
-        world.trust_data();
+        world.trust_servers(TrustServers::Data);
         let leader = leader_and_standbys(world, 1).await;
         sleep(TTL).await;
         // The leader has no time for another check.
@@ -28,7 +28,7 @@ fn successor_does_not_take_copied_lease_for_live_holder() {
 #[test]
 fn standby_does_not_lead_while_holder_renews_on_trusted_copy() {
     assert_no_overlap(&run_checked(async |world| {
-        world.trust_data();
+        world.trust_servers(TrustServers::Data);
         leader_and_standbys(world, 1).await;
         sleep(500 * MS).await;
         promote_replica(world);

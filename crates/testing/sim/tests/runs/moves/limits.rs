@@ -75,7 +75,7 @@ fn holder_on_former_server_does_not_survive_its_restart() {
 fn oracle_detects_loss_long_after_following_to_trusted_copy() {
     assert_fails_only_with_bug(Oracle::LeaseKept, |has_bug| {
         run_with_voters(1, async |world| {
-            world.trust_data();
+            world.trust_servers(TrustServers::Data);
             leader_and_standbys(world, 0).await;
             promote_replica(world);
             move_address(world, None, NEVER);
