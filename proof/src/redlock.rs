@@ -38,7 +38,7 @@ impl RedlockStore {
             Operation::Grant { .. } if self.key.is_some() => VoterResponse::Refused(Refusal::Held),
             Operation::Grant { ballot, ttl, .. } => {
                 self.key = Some((ballot, expiry(ttl)));
-                VoterResponse::Granted { term: 0, version: 0 }
+                VoterResponse::Granted { term: 0, version: 0, sighting: None }
             }
             Operation::Confirm { ballot, ttl, .. } if self.is_held_by(ballot) => {
                 self.key = Some((ballot, expiry(ttl)));

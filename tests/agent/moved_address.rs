@@ -1,4 +1,4 @@
-//! The address of the only voter moves to another server, while the old server stays up (protocol.md, "An address
+//! The address of a voter moves to another server, while the old server stays up (protocol.md, "An address
 //! that moves"). Forwarders stand for a name or a Service: open connections stay with the old server.
 //!
 //! All clients have only the documented ACL. The rows of a table run side by side, because they mostly wait.
@@ -11,6 +11,7 @@ mod locks;
 mod proxy;
 mod servers;
 mod settling;
+mod several_voters;
 
 use std::fmt::Debug;
 use std::thread;

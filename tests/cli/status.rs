@@ -59,7 +59,7 @@ impl ThreeVoters {
         );
         let seen = self.propose(index).await.seen;
         let taken = self.send_request(index, quorate_testkit::grant(1, GrantTerm::Proposed(101), seen)).await;
-        assert_eq!(taken, VoterResponse::Granted { term: 101, version: 1 });
+        assert_eq!(taken, VoterResponse::Granted { term: 101, version: 1, sighting: None });
     }
 
     fn command(&self, more: &[&str]) -> Command {

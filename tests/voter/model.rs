@@ -18,7 +18,7 @@ use quorate_fakes::{Caller, Server, VoterModel};
 use quorate_local_redis::RestartData;
 use quorate_proto::{
     Ballot, ClockId, GrantTerm, HostClockReading, LeaseKey, ListVersion, Memory as Remembered, Mutation,
-    Observation, Operation, PollOptions, RecordLocation, RecordVersion, ServerRunId, TrustServers,
+    Observation, Operation, PollOptions, RecordLocation, RecordVersion, ServerRunId, Sighting, TrustServers,
     VersionHighWaterMark, VoterRequest, VoterResponse, hash_bucket_of,
 };
 use quorate_redis::{Scope, Voter, VoterSettings};
@@ -366,8 +366,13 @@ fn operation(step: Step, seen: Option<Observation>) -> Operation {
         }
         _ => {
             let unchanged = (step.choice & 2 != 0).then_some(ttl * u32::from(step.ballot));
-            let options =
-                PollOptions { reads_wait_time: step.choice & 1 != 0, unchanged, ..PollOptions::default() };
+            let sighting = Sighting { voter: usize::from(step.choice >> 3 & 1), began_us: term };
+            let options = PollOptions {
+                reads_wait_time: step.choice & 1 != 0,
+                unchanged,
+                sighting: (step.choice & 4 != 0).then_some(sighting),
+                ..PollOptions::default()
+            };
             Operation::Observe { proposal: Some(term.into()), options }
         }
     }

@@ -7,4 +7,5 @@ mod migration;
 mod operations;
 mod prelude;
 mod renaming;
+mod sightings;
 mod unused;

@@ -34,7 +34,7 @@ on_every_server! {
         let seen = fixture.observe().await.seen;
         let reply = fixture.send_with_high_water(grant(1, GrantTerm::Proposed(0), seen), None).await;
         if version.supports_script_flags() {
-            assert_eq!(reply.response, VoterResponse::Granted { term: 101, version: 1 });
+            assert_eq!(reply.response, VoterResponse::Granted { term: 101, version: 1, sighting: None });
         } else {
             assert_eq!(reply.error.unwrap().kind, VoterErrorKind::OutOfMemory);
         }

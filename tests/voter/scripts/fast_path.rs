@@ -31,10 +31,10 @@ on_every_server! {
             let granted = send_request("grant", &[&ballot, "10000", mode, "99999", &instance, &seen, "0", "{}"]);
             let term = granted.strip_prefix("granted\t").and_then(|rest| rest.split('\t').next()).unwrap();
             assert_eq!(send_request("confirm", &[&ballot, term, "10000"]), format!("confirmed\t{term}"));
-            assert!(send_request("observe", &["abc", ""]).contains("\tmemory\t"));
+            assert!(send_request("observe", &["abc", "", ""]).contains("\tmemory\t"));
             assert_eq!(send_request("join", &[&instance, "", "100", "1", "10000", "0", "address"]), "refused\tchanged");
             assert_eq!(send_request("release", &[&ballot, "quorate:{new}:hint"]), "released");
-            assert!(send_request("observe", &["abc", ""]).contains("\tnowhere\t"));
+            assert!(send_request("observe", &["abc", "", ""]).contains("\tnowhere\t"));
             assert_eq!(send_request("join", &[&instance, "", "100", "1", "10000", "0", "address"]), "refused\tchanged");
             seen = memory(":removals");
         }

@@ -162,7 +162,7 @@ on_real_and_simulated! {
         release_another(6);
         let blank = RecordVersion { version: 0, ..seen };
         test.send_request_for("clears up", (1, 100), grant(31, GrantTerm::Proposed(0), blank), None).await;
-        assert_eq!(test.fixture.grant(2, 0, pinned.seen).await, VoterResponse::Granted { term: 701, version: 6 });
+        assert_eq!(test.fixture.grant(2, 0, pinned.seen).await, VoterResponse::Granted { term: 701, version: 6, sighting: None });
     }
 }
 

@@ -80,7 +80,7 @@ on_real_and_simulated! {
             write_record(&fixture, &["released", "1", "holder", &holder]);
             let shown = fixture.propose(9).await;
             assert_eq!((shown.location, shown.seen.released), (RecordLocation::Memory, true));
-            assert_eq!(fixture.grant(2, 0, shown.seen).await, VoterResponse::Granted { term: 501, version: 42 });
+            assert_eq!(fixture.grant(2, 0, shown.seen).await, VoterResponse::Granted { term: 501, version: 42, sighting: None });
             assert!(!has_record(&fixture));
         }
     }

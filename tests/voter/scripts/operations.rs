@@ -96,7 +96,7 @@ on_real_and_simulated! {
             ballot: Ballot(1), ttl: MAX_TTL, seen, key_did_not_expire: false, term: GrantTerm::Proposed(5),
         };
         assert_eq!(fixture.send_request(long).await, VoterResponse::Refused(Refusal::Joining), "not for so long");
-        assert_eq!(fixture.grant(1, 5, seen).await, VoterResponse::Granted { term: 101, version: 1 });
+        assert_eq!(fixture.grant(1, 5, seen).await, VoterResponse::Granted { term: 101, version: 1, sighting: None });
     }
 }
 
@@ -105,7 +105,7 @@ on_real_and_simulated! {
         let fixture = VoterFixture::joined(version).await;
         let seen = fixture.observe().await.seen;
         let begun = boot_time();
-        assert_eq!(fixture.grant(1, 50, seen).await, VoterResponse::Granted { term: 101, version: 1 });
+        assert_eq!(fixture.grant(1, 50, seen).await, VoterResponse::Granted { term: 101, version: 1, sighting: None });
         let held = fixture.observe().await;
         assert_eq!((held.seen.holder, held.seen.released, held.term), (Some(Ballot(1)), false, 101));
         assert_eq!((held.location, held.memory.highest), (RecordLocation::Memory, 101));
@@ -116,7 +116,7 @@ on_real_and_simulated! {
 
         assert_eq!(fixture.release(1).await, VoterResponse::Released);
         let response = fixture.grant(2, 500, fixture.observe().await.seen).await;
-        assert_eq!(response, VoterResponse::Granted { term: 500, version: 3 });
+        assert_eq!(response, VoterResponse::Granted { term: 500, version: 3, sighting: None });
     }
 }
 
@@ -153,12 +153,12 @@ on_real_and_simulated! {
     async fn repeated_grant_renews_unless_released(version) {
         let fixture = VoterFixture::joined(version).await;
         let seen = fixture.observe().await.seen;
-        assert_eq!(fixture.grant(1, 0, seen).await, VoterResponse::Granted { term: 101, version: 1 });
+        assert_eq!(fixture.grant(1, 0, seen).await, VoterResponse::Granted { term: 101, version: 1, sighting: None });
         fixture.redis(&["PEXPIRE", fixture.scope.lease_key(), "500"]);
-        assert_eq!(fixture.grant(1, 900, seen).await, VoterResponse::Granted { term: 101, version: 2 }, "a hint raises nobody");
+        assert_eq!(fixture.grant(1, 900, seen).await, VoterResponse::Granted { term: 101, version: 2, sighting: None }, "a hint raises nobody");
         assert!(fixture.redis(&["PTTL", fixture.scope.lease_key()]).parse::<u64>().unwrap() > 5000);
         let adopted = fixture.send_request(grant(1, GrantTerm::Adopt(900), seen)).await;
-        assert_eq!(adopted, VoterResponse::Granted { term: 900, version: 3 });
+        assert_eq!(adopted, VoterResponse::Granted { term: 900, version: 3, sighting: None });
         fixture.release(1).await;
         assert_eq!(fixture.grant(1, 0, seen).await, VoterResponse::Refused(Refusal::Released));
     }
@@ -172,12 +172,12 @@ on_real_and_simulated! {
         let stood = Operation::Grant {
             ballot: Ballot(2), ttl: TTL, seen, key_did_not_expire: true, term: GrantTerm::Proposed(0),
         };
-        assert_eq!(fixture.send_request(stood).await, VoterResponse::Granted { term: 102, version: 2 });
+        assert_eq!(fixture.send_request(stood).await, VoterResponse::Granted { term: 102, version: 2, sighting: None });
         assert_eq!(fixture.lease(), lease_of(2));
         assert_eq!(fixture.confirm(1, 101).await, VoterResponse::Lost);
         fixture.redis(&["DEL", fixture.scope.lease_key()]);
         let response = fixture.grant(3, 0, fixture.observe().await.seen).await;
-        assert_eq!(response, VoterResponse::Granted { term: 103, version: 3 }, "a key that ended is not a bar");
+        assert_eq!(response, VoterResponse::Granted { term: 103, version: 3, sighting: None }, "a key that ended is not a bar");
     }
 }
 
@@ -185,7 +185,7 @@ on_real_and_simulated! {
     async fn adoption_keeps_term_and_admits_matching_joining_voter(version) {
         let fixture = VoterFixture::joined(version).await;
         let seen = fixture.observe().await.seen;
-        assert_eq!(fixture.send_request(grant(1, GrantTerm::Adopt(100), seen)).await, VoterResponse::Granted { term: 100, version: 1 });
+        assert_eq!(fixture.send_request(grant(1, GrantTerm::Adopt(100), seen)).await, VoterResponse::Granted { term: 100, version: 1, sighting: None });
 
         let joining = VoterFixture::new(version);
         let seen = joining.propose(3).await.seen;
@@ -194,7 +194,7 @@ on_real_and_simulated! {
         let stale = joining.send_request(grant(1, GrantTerm::Adopt(7), RecordVersion { instance, ..seen })).await;
         assert_eq!(stale, VoterResponse::Refused(Refusal::Joining));
         let adopted = joining.send_request(grant(1, GrantTerm::Adopt(7), seen)).await;
-        assert_eq!(adopted, VoterResponse::Granted { term: 7, version: 1 });
+        assert_eq!(adopted, VoterResponse::Granted { term: 7, version: 1, sighting: None });
         let now = joining.observe().await;
         assert_eq!((now.standing, now.seen.holder), (Standing::Member, Some(Ballot(1))));
         assert!(!now.memory.has_floor, "its other elections stay closed");
@@ -241,7 +241,7 @@ on_real_and_simulated! {
         let fixture = VoterFixture::new(version);
         let seen = fixture.propose(1).await.seen;
         assert_eq!(fixture.send_request(join(seen.instance, Some(100), 0, 0)).await, VoterResponse::Joined);
-        assert_eq!(fixture.send_request(grant(1, GrantTerm::Adopt(700), seen)).await, VoterResponse::Granted { term: 700, version: 1 });
+        assert_eq!(fixture.send_request(grant(1, GrantTerm::Adopt(700), seen)).await, VoterResponse::Granted { term: 700, version: 1, sighting: None });
         fixture.release(1).await;
         let young = fixture.observe().await;
         assert_eq!((young.location, young.seen.version, young.seen.released), (RecordLocation::Memory, 2, true));

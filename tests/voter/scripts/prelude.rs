@@ -306,7 +306,7 @@ on_real_and_simulated! {
         assert_eq!(fixture.dump_state(), before);
         let request = VoterRequest::from(grant(2, GrantTerm::Proposed(900), seen.seen));
         let response = fixture.voter.send_request(&other, &request, HOLDER_JSON, TEST_TIMEOUT).await.response;
-        assert_eq!(response, VoterResponse::Granted { term: 900, version: 1 });
+        assert_eq!(response, VoterResponse::Granted { term: 900, version: 1, sighting: None });
         assert_eq!(fixture.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 });
     }
 }

@@ -39,6 +39,7 @@ mod list_change;
 mod notifications;
 mod renaming;
 mod shared_polls;
+mod supersession;
 mod voters;
 mod wait_estimate;
 

@@ -100,6 +100,8 @@ pub struct VoterEligibility {
     pub unreachable: VoterSet,
     /// Voters that are the same server as another voter.
     pub duplicate: VoterSet,
+    /// Voters of which another voter knows newer data than this candidate sees.
+    pub superseded: VoterSet,
     /// Voters that have not kept their data for long enough to vote.
     pub joining: VoterSet,
     /// Voters whose lease key belongs to a client that is not Quorate.
@@ -188,11 +190,12 @@ impl fmt::Display for WaitReason {
 
 impl fmt::Display for VoterEligibility {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { eligible, awaited, unreachable, duplicate, joining, foreign, held } = *self;
+        let Self { eligible, awaited, unreachable, duplicate, superseded, joining, foreign, held } = *self;
         let obstacles = [
             ("awaiting a poll", awaited),
             ("failing", unreachable),
             ("same server as another", duplicate),
+            ("superseded by a newer server", superseded),
             ("new or lost their data", joining),
             ("locked or reserved by another client", foreign),
             ("still held", held),

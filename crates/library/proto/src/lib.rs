@@ -41,6 +41,7 @@ pub use event::{
 pub use format::{FORMAT, FORMAT_1, trust_mode_of_stored_format};
 pub use list_version::{ListStage, ListVersion, VersionComparison};
 pub use mark::{ClockId, HostClockReading, PollOptions, VoterRenameRequest};
+pub use memory::Sighting;
 pub use planted::{Bug, Mutation};
 pub use policy::LeasePolicy;
 pub use record::{

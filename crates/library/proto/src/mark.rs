@@ -8,6 +8,7 @@ use std::fmt;
 use std::time::Duration;
 
 use super::digits::{padding_to_14, write_hex};
+use super::memory::Sighting;
 use super::time::Now;
 
 /// Identifies the two monotonic clocks of a host: processes with the same id read the same values.
@@ -54,6 +55,11 @@ pub struct PollOptions {
     pub unchanged: Option<Duration>,
     /// Asks a voter that stores another voter's name to take the name in the caller's configuration.
     pub claim: Option<VoterRenameRequest>,
+    /// Asks a voter with a floor to store this sighting, unless it has a later one of the same voter.
+    pub sighting: Option<Sighting>,
+    /// The caller's TTL, if another voter knows of newer data than the caller sees at this voter. The process
+    /// then checks whether the address has moved. The voter is not told.
+    pub address_check_ttl: Option<Duration>,
 }
 
 /// A request that a voter discard its data and take the voter name in the caller's configuration, once no

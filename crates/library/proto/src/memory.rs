@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use super::event::VoterIndex;
 use super::record::{Instance, RecordLocation, Standing, Term};
 use super::timing::observer_wait;
 
@@ -31,6 +32,18 @@ pub struct Memory {
     /// A counter that grows with each removal of a released record. The counter is at least the version of
     /// every removed record.
     pub removals: u64,
+    /// The last sighting that this voter has stored, for ten minutes.
+    pub sighting: Option<Sighting>,
+}
+
+/// A report that a candidate has seen new data at another voter. Anybody who sees older data there has not
+/// polled since, or reaches a former server of that voter (protocol.md §14).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Sighting {
+    /// The voter with the new data.
+    pub voter: VoterIndex,
+    /// When the data was initialised: the time in its [`Instance`].
+    pub began_us: u64,
 }
 
 impl Memory {
@@ -47,6 +60,7 @@ impl Memory {
             longest_ttl: Duration::ZERO,
             lost_ttl: Duration::ZERO,
             removals: 0,
+            sighting: None,
         }
     }
 

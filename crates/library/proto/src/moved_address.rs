@@ -236,12 +236,18 @@ impl LeaseRequest {
         };
         Some(Self { ballot, ttl, kind })
     }
+}
 
-    /// This request for `name` as the trigger of a check.
+impl<'a> CheckTrigger<'a> {
+    /// Returns `None` unless the operation on `name` takes or renews a lease (M1), or polls a superseded voter (W4).
     #[must_use]
-    pub fn trigger(self, name: &str, is_urgent: bool) -> CheckTrigger<'_> {
-        let continued_name = (self.kind != LeaseRequestKind::Acquisition).then_some(name);
-        CheckTrigger { ttl: self.ttl, is_urgent, continued_name }
+    pub fn of(operation: &Operation, name: &'a str, is_only_voter: impl FnOnce() -> bool) -> Option<Self> {
+        if let Operation::Observe { options, .. } = operation {
+            return Some(Self { ttl: options.address_check_ttl?, is_urgent: true, continued_name: None });
+        }
+        let LeaseRequest { ttl, kind, .. } = LeaseRequest::of(operation)?;
+        let continued_name = (kind != LeaseRequestKind::Acquisition).then_some(name);
+        Some(Self { ttl, is_urgent: is_only_voter(), continued_name })
     }
 }
 

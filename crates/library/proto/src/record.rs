@@ -6,6 +6,7 @@ pub use super::identity::{Ballot, Instance, Malformed, ServerRunId};
 use super::list_version::ListVersion;
 use super::mark::{HostClockReading, PollOptions};
 pub use super::memory::Memory;
+use super::memory::Sighting;
 use super::time::Moment;
 use super::timing::MAX_TTL;
 
@@ -267,6 +268,8 @@ pub enum VoterResponse {
         term: Term,
         /// The record's version after the grant.
         version: u64,
+        /// The voter's [`Memory::sighting`] at the grant.
+        sighting: Option<Sighting>,
     },
     /// The voter refused a `grant`, `join` or `raise`.
     Refused(Refusal),

@@ -40,7 +40,7 @@ local wanted = {':format', ':voters', ':voter', ':run', ':instance', ':highest',
 local requests, only_renews, pass_request = include('requests', wanted)
 if not only_renews then
   local count = #wanted
-  wanted[count + 1], wanted[count + 2], wanted[count + 3] = ':floor', ':removals', ':idle'
+  wanted[count + 1], wanted[count + 2], wanted[count + 3], wanted[count + 4] = ':floor', ':removals', ':idle', ':sighting'
 end
 
 -- The current fields of the memory. A field is false if absent, and nil if not read yet.
@@ -105,12 +105,20 @@ local function whole(value)
   return string.format(value < 2147483648 and '%d' or '%.0f', value)
 end
 
+-- Another voter's name, and when its newest known memory began; or '' (docs/design/protocol.md, section 14). A sighting lasts
+-- ten minutes.
+local function shown_sighting()
+  local sighting, stored_us = string.match(memory[':sighting'] or '', '^(%S+ %d+) (%d+)$')
+  local age_us = sighting and time_us() - stored_us
+  return sighting and age_us >= 0 and age_us < 600e6 and sighting or ''
+end
+
 -- The first fields of an observation.
 local function shown_memory(shown)
   return shown[':instance'] .. (shown[':floor'] and '\t1\t' or '\t0\t') .. (shown[':highest'] or '0') .. '\t'
     .. (shown[':waited'] or '0') .. '\t' .. (shown[':age'] or '0') .. '\t' .. (shown[':unused'] or '0') .. '\t'
     .. (shown[':told'] or '0') .. '\t' .. (shown[':lost'] or shown[':told'] or '0') .. '\t' .. (shown[':removals'] or '0')
-    .. '\t' .. time_us() .. '\t' .. shown[':run'] .. '\t' .. (shown[':voters'] or '')
+    .. '\t' .. shown_sighting() .. '\t' .. time_us() .. '\t' .. shown[':run'] .. '\t' .. (shown[':voters'] or '')
 end
 
 return {
@@ -128,5 +136,5 @@ return {
   -- A list that is no longer needed. Overwriting it is faster than letting a new one grow.
   spare_list = wanted,
   time_us = time_us, is_older_than = is_older_than, needs_no_mark = needs_no_mark, whole = whole, shown_memory = shown_memory,
-  observer_wait = observer_wait,
+  shown_sighting = shown_sighting, observer_wait = observer_wait,
 }

@@ -20,7 +20,7 @@ local arguments = ARGV
 local FIRST_REQUEST = 5
 -- How far an argument is from the kind.
 local ELECTION, GROUP, SEEN_INSTANCE, GRANT_INSTANCE = 1, 2, 3, 10
-local LAST = {observe = 7, grant = 13, confirm = 8, release = 7, join = 12, raise = 7, reserve = 11}
+local LAST = {observe = 8, grant = 13, confirm = 8, release = 7, join = 12, raise = 7, reserve = 11}
 
 -- By the number of a request: where it begins, and the fields of its election. A table with room for the first need not grow.
 local places, record_fields, marks_fields = {false}, {false}, {false}

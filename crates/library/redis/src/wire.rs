@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_proto::{
     GrantTerm, HostClockReading, Instance, LeaseKey, ListVersion, MAX_TTL, MIN_TTL, Memory, Observation,
-    Operation, RecordLocation, RecordVersion, Refusal, ServerUse, TERM_LIMIT, TRUST_REMEDY,
+    Operation, RecordLocation, RecordVersion, Refusal, ServerUse, Sighting, TERM_LIMIT, TRUST_REMEDY,
     VersionComparison, VoterRenameRequest, VoterRequest, VoterResponse, trust_mode_of_stored_format,
     whole_ms,
 };
@@ -60,6 +60,12 @@ impl<F: FnMut(&str)> Arguments<F> {
                 let unchanged = options.unchanged.map_or_default(|time| time.as_millis().to_string());
                 let claim = options.claim.map_or_default(|claim| format_rename_request(claim, scope));
                 self.text(&[marks, unused, &unchanged, &claim].concat());
+                match options.sighting {
+                    Some(Sighting { voter, began_us }) => {
+                        self.push_formatted(format_args!("{} {began_us}", scope.lists().names()[voter]));
+                    }
+                    None => self.text(""),
+                }
             }
             Operation::Grant { ballot, ttl, seen, key_did_not_expire, term } => {
                 self.push_formatted(ballot);
@@ -212,7 +218,7 @@ pub(super) fn parse_response(
             return Ok(ParsedResponse { details, ..VoterResponse::Amnesia.into() });
         }
         ("observed", rest, Operation::Observe { .. }) => {
-            return parse_observation(rest).ok_or_else(|| match rest.get(TTL_FIELD) {
+            return parse_observation(scope, rest).ok_or_else(|| match rest.get(TTL_FIELD) {
                 Some(ttl) if !ttl.is_empty() && stored_ttl(ttl).is_none() => VoterError::with(
                     VoterErrorKind::Malformed,
                     format!("the TTL of its record is {ttl:?} ms"),
@@ -220,9 +226,10 @@ pub(super) fn parse_response(
                 _ => malformed(),
             });
         }
-        ("granted", [term, version], Operation::Grant { .. }) => VoterResponse::Granted {
+        ("granted", [term, version, sighting], Operation::Grant { .. }) => VoterResponse::Granted {
             term: number(term).ok_or_else(malformed)?,
             version: number(version).ok_or_else(malformed)?,
+            sighting: parse_sighting(scope, sighting),
         },
         ("refused", [why], Operation::Grant { .. } | Operation::Join { .. } | Operation::Raise { .. }) => {
             VoterResponse::Refused(parse_refusal(why).ok_or_else(malformed)?)
@@ -262,16 +269,23 @@ fn split_fields<'a, 'text>(text: &'text str, fields: &'a mut [&'text str; MAX_FI
 
 /// The number of fields in a poll's response, which is the longest response. The last field is free text and
 /// may contain tabs.
-const MAX_FIELDS: usize = 26;
+const MAX_FIELDS: usize = 27;
 /// How many leading fields of a poll's response describe the voter's state for the whole key prefix. The
 /// fields for the server and the election's record follow.
-const MEMORY_FIELDS: usize = 9;
+const MEMORY_FIELDS: usize = 10;
 
 /// The index of the holder's TTL in the fields of a poll's response.
-const TTL_FIELD: usize = 17;
+const TTL_FIELD: usize = 18;
 
-fn parse_memory(fields: &[&str]) -> Option<Memory> {
-    let &[instance, has_floor, highest, waited, age, unused_for, longest_ttl, lost_ttl, removals] = fields
+/// Returns `None` if the field is empty, or names a voter that the caller does not have.
+fn parse_sighting(scope: &Scope, text: &str) -> Option<Sighting> {
+    let (name, began_us) = text.split_once(' ')?;
+    Some(Sighting { voter: scope.lists().index_of(name)?, began_us: began_us.parse().ok()? })
+}
+
+fn parse_memory(scope: &Scope, fields: &[&str]) -> Option<Memory> {
+    let &[instance, has_floor, highest, waited, age, unused_for, longest_ttl, lost_ttl, removals, sighting] =
+        fields
     else {
         return None;
     };
@@ -290,10 +304,11 @@ fn parse_memory(fields: &[&str]) -> Option<Memory> {
         longest_ttl: capped_ttl(longest_ttl),
         lost_ttl: capped_ttl(lost_ttl),
         removals: number(removals)?,
+        sighting: parse_sighting(scope, sighting),
     })
 }
 
-fn parse_observation(fields: &[&str]) -> Option<ParsedResponse> {
+fn parse_observation(scope: &Scope, fields: &[&str]) -> Option<ParsedResponse> {
     let (of_memory, others) = fields.split_at_checked(MEMORY_FIELDS)?;
     let (&[time_us, run, electorate, place, holder, version, released, term, ttl], others) =
         others.split_first_chunk()?;
@@ -310,7 +325,7 @@ fn parse_observation(fields: &[&str]) -> Option<ParsedResponse> {
         "memory" => RecordLocation::Memory,
         _ => return None,
     };
-    let memory = parse_memory(of_memory)?;
+    let memory = parse_memory(scope, of_memory)?;
 
     let observation = Observation {
         standing: memory.standing(place),

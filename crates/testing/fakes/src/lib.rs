@@ -5,8 +5,8 @@
 //!
 //! This file has the stored data. The submodules: `operations` has the operations, `records` writes, pins and
 //! removes records, `clearing` clears up, `marks` keeps marks, `lease_key` keeps the lease key, and `faults`
-//! loses data. `renaming` corrects a wrong name, and `trust` has what differs if the server is trusted.
-//! The conversion of records of format 1 is left to the script.
+//! loses data. `renaming` corrects a wrong name, `sightings` remembers another voter's new data, and `trust` has
+//! what differs if the server is trusted. The conversion of records of format 1 is left to the script.
 //!
 //! [`deployment`] and [`BallotNoteModel`] are models of another kind: what Kubernetes does in a rollout, and
 //! what a leader leaves for the next process of its container.
@@ -20,6 +20,7 @@ mod marks;
 mod operations;
 mod records;
 mod renaming;
+mod sightings;
 mod trust;
 
 use std::collections::BTreeMap;
@@ -38,6 +39,7 @@ pub use self::ballot_note::BallotNoteModel;
 use self::lease_key::StoredKey;
 use self::marks::{Marks, RecordMarks};
 use self::renaming::IdlePeriod;
+use self::sightings::StoredSighting;
 
 /// The state of the voter's server at the time of a call.
 #[derive(Clone, Copy, Debug)]
@@ -122,6 +124,7 @@ struct StoredMemory {
     lost_ttl: Option<Duration>,
     removals: u64,
     idle: Option<IdlePeriod>,
+    sighting: Option<StoredSighting>,
     records: BTreeMap<Box<str>, Record>,
     record_marks: BTreeMap<Box<str>, RecordMarks>,
     removed: BTreeMap<u16, Record>,
@@ -322,6 +325,7 @@ impl VoterModel {
             lost_ttl: None,
             removals: 0,
             idle: None,
+            sighting: None,
             records: BTreeMap::new(),
             record_marks: BTreeMap::new(),
             removed: BTreeMap::new(),

@@ -71,6 +71,9 @@ impl RequestContext<'_> {
         if let Some(options) = options {
             let was_old = self.memory.is_older_than(MAX_TTL, self.planted);
             self.mark_memory(options.reads_wait_time);
+            if let Some(sighting) = options.sighting {
+                self.store_sighting(sighting);
+            }
             // Short locks count no time.
             if !was_old && self.memory.is_older_than(MAX_TTL, self.planted) {
                 self.drop_assumed_ttl();
@@ -98,6 +101,7 @@ impl RequestContext<'_> {
             longest_ttl: stored.longest_ttl,
             lost_ttl: stored.lost_ttl(self.planted),
             removals: stored.removals,
+            sighting: self.shown_sighting(),
         };
         let Record { version, released, term, ttl, holder } = record;
         let marks = stored.marks_of(self.caller.election, version).filter(|_| shows_marks && !released);
@@ -193,7 +197,7 @@ impl RequestContext<'_> {
         if is_blank && ballot.0 % GRANTS_PER_GARBAGE_COLLECTION == GRANTS_PER_GARBAGE_COLLECTION - 1 {
             self.collect_garbage();
         }
-        VoterResponse::Granted { term, version }
+        VoterResponse::Granted { term, version, sighting: self.shown_sighting() }
     }
 
     /// Whether the grant's precondition holds for the record.
@@ -236,7 +240,7 @@ impl RequestContext<'_> {
             }
             record = self.renew(record, ballot, ttl);
         }
-        VoterResponse::Granted { term: record.term, version: record.version }
+        VoterResponse::Granted { term: record.term, version: record.version, sighting: self.shown_sighting() }
     }
 
     fn confirm(&mut self, record: Record, ballot: Ballot, term: Term, ttl: Duration) -> VoterResponse {

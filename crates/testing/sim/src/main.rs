@@ -119,7 +119,10 @@ impl Seeds {
         let count = number(arguments, "COUNT")?;
         let workload = arguments.raw_args()?.next().map(ValueExt::string).transpose()?;
         match workload {
-            Some(name) if ![MOVES, MINORITY_MOVES].contains(&name.as_str()) && !WORKLOADS.contains(&name.as_str()) => {
+            Some(name)
+                if ![MOVES, MINORITY_MOVES].contains(&name.as_str())
+                    && !WORKLOADS.contains(&name.as_str()) =>
+            {
                 Err(format!("{name} is not a workload").into())
             }
             _ if count == 0 => Err("COUNT must be at least 1".into()),

@@ -11,6 +11,7 @@ use self::grants::{Grant, Grants};
 use super::context::Context;
 use super::notifications::OngoingRelease;
 use super::outbox::PendingRequest;
+use super::supersession;
 use super::voters::{VoterTracker, Voters};
 use super::wake::Wake;
 use crate::decision::{AttemptFailure, Decision};
@@ -203,7 +204,7 @@ impl Attempt {
             AttemptProgress::Failed(AttemptFailure::Inert)
         } else if !matches!(self.phase, Phase::Granting) {
             AttemptProgress::Pending
-        } else if !cx.voters.is_lease_quorum(self.grants.granted_voters()) {
+        } else if !cx.voters.is_lease_quorum(self.grants.granted_voters().without(self.avoided(cx.voters))) {
             self.request_grants(cx)
         } else if self.is_paused(cx.now()) {
             AttemptProgress::Pending
@@ -213,7 +214,8 @@ impl Attempt {
     }
 
     pub(super) fn request_grants(&mut self, cx: &mut Context<'_>) -> AttemptProgress {
-        match self.grants.next_voters_to_request(cx.voters, self.phase_started_at, cx.now()) {
+        let avoided = self.avoided(cx.voters);
+        match self.grants.next_voters_to_request(cx.voters, avoided, self.phase_started_at, cx.now()) {
             Ok(selected) => {
                 cx.voters.slow_voters_last(selected).for_each(|voter| self.request_grant(cx, voter));
             }
@@ -221,6 +223,14 @@ impl Attempt {
             Err(reason) => return AttemptProgress::Failed(reason),
         }
         AttemptProgress::Pending
+    }
+
+    /// The voters whose grants do not count, because polls or this attempt's grants show them to be superseded.
+    fn avoided(&self, voters: &Voters) -> VoterSet {
+        let sightings = self.granted().iter().filter_map(|grant| grant.sighting);
+        let superseded =
+            supersession::superseded(voters).with(supersession::superseded_by(voters, sightings));
+        supersession::dispensable(voters, superseded, self.silent)
     }
 
     fn request_grant(&mut self, cx: &mut Context<'_>, voter: VoterIndex) {
@@ -250,7 +260,9 @@ impl Attempt {
 
         let voter = request.voter;
         match *response {
-            VoterResponse::Granted { term, .. } => self.on_granted(cx, Grant { voter, term, received }),
+            VoterResponse::Granted { term, sighting, .. } => {
+                self.on_granted(cx, Grant { voter, term, sighting, received });
+            }
             VoterResponse::Refused(Refusal::Changed | Refusal::Joining | Refusal::Released) => {
                 self.grants.record_denied(voter);
                 let now = cx.now();
@@ -284,7 +296,8 @@ impl Attempt {
     /// Selects the granting quorum and its largest term. Then raises the quorum's terms if they differ, and
     /// otherwise begins to verify.
     fn on_quorum_granted(&mut self, cx: &mut Context<'_>) -> AttemptProgress {
-        let granted = self.grants.granted().iter();
+        let avoided = self.avoided(cx.voters);
+        let granted = self.grants.granted().iter().filter(|grant| !avoided.contains(grant.voter));
         let granting_quorum =
             cx.voters.list().for_leases().needed(VoterSet::EMPTY, granted.clone().map(|grant| grant.voter));
         let mut terms = granted.filter(|grant| granting_quorum.contains(grant.voter)).map(|grant| grant.term);

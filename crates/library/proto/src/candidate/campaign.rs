@@ -11,7 +11,7 @@ use super::release::Releaser;
 use super::state::Role;
 use super::voters::{VoterTracker, Voters};
 use super::wake::Wake;
-use super::{eligibility, floor, holders};
+use super::{eligibility, floor, holders, supersession};
 use crate::decision::{AttemptFailure, Decision, WaitReason};
 use crate::event::Cooldown;
 use crate::time::Moment;
@@ -117,11 +117,15 @@ impl Campaign {
     /// Finds a quorum of eligible voters, preferably without voters that recently failed to respond. Falls
     /// back to an ongoing release that will free a quorum.
     fn free_quorum(&self, voters: &Voters, now: Moment) -> Option<(VoterSet, Option<OngoingRelease>)> {
-        let eligible = eligibility::eligible_voters(voters, now);
+        let avoided = supersession::avoided(voters);
+        let eligible = eligibility::eligible_voters(voters, now).without(avoided);
         let responsive = eligible.without(self.recently_silent);
         match [responsive, eligible].into_iter().find(|&quorum| voters.is_lease_quorum(quorum)) {
             Some(quorum) => Some((quorum, None)),
-            None => Some((VoterSet::EMPTY, Some(OngoingRelease::find(voters, self.recently_silent, now)?))),
+            None => {
+                let release = OngoingRelease::find(voters, self.recently_silent.with(avoided), now)?;
+                Some((VoterSet::EMPTY, Some(release)))
+            }
         }
     }
 

@@ -1,8 +1,8 @@
 //! Determines which voters could grant the lease now, and which record version each grant must compare
 //! (protocol.md §4.2).
 
-use super::memory_age;
 use super::voters::Voters;
+use super::{memory_age, supersession};
 use crate::decision::VoterEligibility;
 use crate::event::VoterIndex;
 use crate::planted::Bug;
@@ -73,10 +73,12 @@ pub(super) fn grantable_voters(voters: &Voters, now: Moment) -> VoterSet {
 /// Groups the voters by the reason why they cannot grant. Used only for the log.
 pub(super) fn classify_voters(voters: &Voters, now: Moment) -> VoterEligibility {
     let mut eligibility = VoterEligibility::default();
+    let avoided = supersession::avoided(voters);
     for voter in voters.list().active_voters().iter() {
         let tracked = &voters[voter];
         let record = if tracked.polls.is_reachable() { tracked.record() } else { None };
         let set = match record {
+            Some(_) if avoided.contains(voter) => &mut eligibility.superseded,
             _ if eligible(voters, voter, now).is_some() => &mut eligibility.eligible,
             None if tracked.polls.awaits_first_poll() => &mut eligibility.awaited,
             None => &mut eligibility.unreachable,

@@ -8,7 +8,7 @@
 use super::context::Context;
 use super::state::Role;
 use super::voters::{VoterTracker, Voters, WatchedRecord};
-use super::{inert, memory_age, polling, renaming};
+use super::{inert, memory_age, polling, renaming, supersession};
 use crate::event::VoterIndex;
 use crate::mark::PollOptions;
 use crate::time::Moment;
@@ -53,6 +53,8 @@ pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, n
         checks_server_unused: memory_age::needs_unused_server_check(voters, voter),
         unchanged,
         claim: renaming::rename_request(voters, voter),
+        sighting: supersession::sighting_to_store(voters, voter),
+        address_check_ttl: supersession::superseded(voters).contains(voter).then_some(voters.timing().ttl),
     }
 }
 

@@ -36,10 +36,10 @@ impl NotifiedRelease {
 }
 
 impl OngoingRelease {
-    /// Finds a notified release that frees a quorum of voters outside `silent`, and whose first voter can be
+    /// Finds a notified release that frees a quorum of voters outside `avoided`, and whose first voter can be
     /// asked now. Voters with another holder do not count: if that holder goes on leading, taking a voter
     /// would only block the voter's re-admission.
-    pub(super) fn find(voters: &Voters, silent: VoterSet, now: Moment) -> Option<Self> {
+    pub(super) fn find(voters: &Voters, avoided: VoterSet, now: Moment) -> Option<Self> {
         let NotifiedRelease { seen, received } = voters
             .iter()
             .filter(|tracked| tracked.may_grant_after_release())
@@ -58,7 +58,8 @@ impl OngoingRelease {
         };
         let following: VoterSet =
             voters.list().for_leases().voters_counted_for_quorum().iter().filter(follows).collect();
-        let release = Self { holder: seen.holder?, notified_at: received, voters: following.without(silent) };
+        let release =
+            Self { holder: seen.holder?, notified_at: received, voters: following.without(avoided) };
         let first = voters.slow_voters_last(release.voters).next()?;
         (voters.is_lease_quorum(release.voters) && release.has_reached(voters, first, now)).then_some(release)
     }

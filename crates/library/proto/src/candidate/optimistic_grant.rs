@@ -8,8 +8,8 @@
 
 use std::time::Duration;
 
-use super::memory_age;
 use super::voters::{Incarnation, Voters};
+use super::{memory_age, supersession};
 use crate::event::VoterIndex;
 use crate::record::{
     ClockReading, Instance, Memory, Observation, Operation, RecordVersion, ServerRunId, Standing,
@@ -73,6 +73,7 @@ impl KnownVoter {
         let memory = &mut self.memory;
         match (*operation, *response) {
             (_, VoterResponse::Amnesia | VoterResponse::Mismatch { .. }) => memory.has_floor = false,
+            (_, VoterResponse::Granted { sighting, .. }) => memory.sighting = sighting,
             (Operation::Join { instance, floor: None, add, waited, .. }, VoterResponse::Joined)
                 if (instance, waited) == (memory.instance, memory.waited) =>
             {
@@ -128,8 +129,10 @@ pub(super) fn assume_free(voters: &mut Voters, now: Moment, known: &[Option<Know
     }
     // Poll the remaining voters now, because a lock may be released before the next round. A voter that lost
     // its data rejoins only if candidates poll it, and a voter with another list of voters may have a holder.
-    let others = voters.iter_mut().filter(|tracked| !tracked.polls.is_reachable());
-    others.for_each(|tracked| tracked.polls.schedule(now));
+    // A superseded voter may only have restarted since the process last polled it.
+    let others =
+        voters.matching(|tracked| !tracked.polls.is_reachable()).with(supersession::superseded(voters));
+    others.iter().for_each(|voter| voters[voter].polls.schedule(now));
     true
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::outbox::{Outbox, RequestKind};
 use super::release::Releaser;
 use super::voters::{VoterTracker, Voters, WatchedRecord};
-use super::{floor, inert, memory_age};
+use super::{floor, inert, memory_age, supersession};
 use crate::event::VoterIndex;
 use crate::record::{LeaseKey, Standing};
 use crate::time::Moment;
@@ -56,7 +56,8 @@ impl WaitEstimate {
                 if may_be_eligible_soon { Self::NO_WAIT } else { Self::at(voters, releaser, voter, now)? },
             ))
         };
-        let all = || voters.indices().filter_map(at_voter);
+        let counted = voters.list().all().without(supersession::avoided(voters));
+        let all = || counted.iter().filter_map(at_voter);
         let wait_estimate = voters
             .list()
             .for_leases()

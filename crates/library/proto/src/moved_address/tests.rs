@@ -4,7 +4,7 @@
 use super::LeaseRequestKind::{Acquisition, Handover, Renewal};
 use super::ReservationVerdict::{Follow, Stay, Withhold};
 use super::*;
-use crate::{LeaseKey, Memory, ServerRunId, VoterResponse};
+use crate::{LeaseKey, Memory, PollOptions, RecordVersion, ServerRunId, VoterResponse};
 
 const TTL: Duration = Duration::from_secs(10);
 const RUN: ServerRunId = ServerRunId { process: [0; 20], history: [0; 20] };
@@ -23,13 +23,21 @@ fn request(kind: LeaseRequestKind) -> LeaseRequest {
     LeaseRequest { ballot: Ballot(1), ttl: TTL, kind }
 }
 
+fn trigger(kind: LeaseRequestKind, is_only_voter: bool) -> CheckTrigger<'static> {
+    let LeaseRequest { ballot, ttl, .. } = request(kind);
+    let seen = RecordVersion { released: kind == Handover, ..observation(OURS).seen };
+    let term = if kind == Renewal { GrantTerm::Adopt(1) } else { GrantTerm::Proposed(1) };
+    let grant = Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term };
+    CheckTrigger::of(&grant, "a", || is_only_voter).unwrap()
+}
+
 fn observation(instance: Instance) -> Observation {
     Observation::without_record(Memory::new(instance), RUN)
 }
 
 /// Sends a request for the name "a" to the only voter.
 fn send(state: &mut State, second: u64, kind: LeaseRequestKind) -> Option<Check> {
-    state.begin_check_if_due(at(second), request(kind).trigger("a", true))
+    state.begin_check_if_due(at(second), trigger(kind, true))
 }
 
 fn run_check(state: &mut State, second: u64, finding: Finding<()>) -> bool {
@@ -78,7 +86,7 @@ fn urgent_checks_are_quarter_of_ttl_apart_and_never_overlap() {
 
 #[test]
 fn other_checks_are_minute_apart_until_move_is_known() {
-    let trigger = request(Renewal).trigger("a", false);
+    let trigger = trigger(Renewal, false);
     let mut state = State::new(at(0));
     assert_eq!(state.begin_check_if_due(at(59), trigger), None);
     assert!(state.begin_check_if_due(at(60), trigger).is_some());
@@ -223,4 +231,12 @@ fn other_primary_has_no_data_or_other_instance_or_counters_out_of_order() {
     assert!(!is_other(VoterResponse::Replica));
     let was_flushed = is_other_primary(&observation(OURS), &VoterResponse::Amnesia, &observation(NEWER));
     assert!(!was_flushed);
+}
+
+#[test]
+fn only_poll_of_superseded_voter_starts_check() {
+    assert!(CheckTrigger::of(&Operation::observe(None), "a", || true).is_none());
+    let options = PollOptions { address_check_ttl: Some(TTL), ..PollOptions::default() };
+    let trigger = CheckTrigger::of(&Operation::Observe { proposal: None, options }, "a", || false).unwrap();
+    assert!(State::new(at(0)).begin_check_if_due(at(3), trigger).is_some());
 }

@@ -54,6 +54,7 @@ mod shared_wait_time;
 mod short_tries;
 mod simulator;
 mod starting;
+mod supersession;
 mod terms;
 mod trust;
 mod two_lists;

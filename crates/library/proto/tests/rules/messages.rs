@@ -31,6 +31,8 @@ pub enum Link {
     WritesFail,
     /// Confirms are lost.
     NoConfirm,
+    /// Polls are lost.
+    NoObserve,
 }
 
 impl Link {
@@ -39,6 +41,7 @@ impl Link {
             Self::Cut => true,
             Self::OnlyObserve => !matches!(operation, Operation::Observe { .. }),
             Self::NoConfirm => matches!(operation, Operation::Confirm { .. }),
+            Self::NoObserve => matches!(operation, Operation::Observe { .. }),
             Self::Up
             | Self::Refused
             | Self::NonPollResponsesHeld
@@ -51,7 +54,9 @@ impl Link {
         match self {
             Self::ResponsesHeld | Self::WritesFail => true,
             Self::NonPollResponsesHeld => !matches!(operation, Operation::Observe { .. }),
-            Self::Up | Self::Cut | Self::Refused | Self::OnlyObserve | Self::NoConfirm => false,
+            Self::Up | Self::Cut | Self::Refused | Self::OnlyObserve | Self::NoConfirm | Self::NoObserve => {
+                false
+            }
         }
     }
 }
@@ -189,7 +194,8 @@ impl Simulator {
         request: &VoterRequest,
         electorate: Option<&str>,
     ) -> ModelReply {
-        let names: Vec<_> = (0..self.voters.len()).map(|voter| voter.to_string()).collect();
+        let names: Vec<_> =
+            (0..self.voters.len() - self.spare_servers).map(|voter| voter.to_string()).collect();
         let electorate = electorate.map_or_else(|| names.join(","), str::to_owned);
         let server = self.server(reached);
         let caller = Caller { lists: &electorate, voter: &names[voter], election };

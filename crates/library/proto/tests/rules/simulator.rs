@@ -52,6 +52,8 @@ pub struct Simulator {
     pub participants: Vec<Participant>,
     pub voters: Vec<VoterModel>,
     pub servers: Vec<Server>,
+    /// So many of the last `voters` and `servers` belong to no voter, until an address leads there.
+    pub(super) spare_servers: usize,
     pub links: Vec<Vec<Link>>,
     /// Every request: when it was sent, by which participant, to which voter, and what it was.
     pub requests: Vec<(Duration, usize, usize, Operation)>,
@@ -79,6 +81,7 @@ impl Simulator {
             participants: Vec::new(),
             voters: (0..voters).map(|_| VoterModel::new(planted)).collect(),
             servers: Vec::new(),
+            spare_servers: 0,
             links: vec![vec![Link::Up; voters]; candidates],
             requests: Vec::new(),
             in_flight: VecDeque::new(),

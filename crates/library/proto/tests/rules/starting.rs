@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use quorate_fakes::{Server, VoterModel};
 use quorate_proto::{
     Candidate, CandidateSettings, Cooldown, Event, KnownVoter, LeasePolicy, Moment, Mutation, Observation,
     Randomness, Timing, observer_wait,
@@ -130,6 +131,15 @@ impl Simulator {
 
     pub fn crash(&mut self, participant: usize) {
         self.participants[participant].candidate = None;
+    }
+
+    /// Starts an empty server to which an address can move, and returns its number.
+    pub fn start_spare_server(&mut self) -> usize {
+        let run = self.fresh_run();
+        self.servers.push(Server::primary(run, 0));
+        self.voters.push(VoterModel::new(self.settings().planted));
+        self.spare_servers += 1;
+        self.voters.len() - 1
     }
 
     pub fn restart_empty(&mut self, voter: usize) {

@@ -9,6 +9,7 @@ local floor = tonumber(memory[':floor'])
 local highest = tonumber(memory[':highest']) or 0
 local latest_term = math.floor(voter.time_us() / 1000) + voter.MAX_AHEAD
 local mark_end = ',' .. voter.time_us() .. ',0 -'
+local sighting = voter.shown_sighting()
 -- The grants of one command mostly have the same ttl, term and version, so each is checked only when it differs.
 local valid_ttl, valid_term, valid_version, suggested_term, expected_version
 
@@ -84,5 +85,5 @@ return function(old_key, lease_key, field, marks_field, group, seen_instance, se
   if next_term > highest then
     highest, memory[':highest'], changed[':highest'] = next_term, term, term
   end
-  return 'granted\t' .. term .. '\t' .. version
+  return 'granted\t' .. term .. '\t' .. version .. '\t' .. sighting
 end

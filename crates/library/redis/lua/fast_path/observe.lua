@@ -39,10 +39,11 @@ local function with_holder(text, lease_key)
     .. (lease and '\tholder\t' or '\tfree\t') .. voter.whole(left) .. '\t\t\t\t\t\t' .. string.sub(text, who_at)
 end
 
-return function(old_key, lease_key, field, _, group, seen_instance, seen_version, sent, proposal, options)
+return function(old_key, lease_key, field, _, group, seen_instance, seen_version, sent, proposal, options, sighting)
   local text = memory[field]
   -- Marks have nothing to prove about a name without a record in an old memory.
   local asks_more = options ~= '' and (options ~= 'm' or text or memory[':marks'] ~= nil)
+    or sighting ~= '' and sighting ~= voter.shown_sighting()
   if proposal == '' or asks_more or not voter.needs_no_mark(seen_instance, sent) or (memory[':idle'] or '') ~= '' then
     return
   end

@@ -23,7 +23,8 @@ pub(super) fn samples(history: &History, verdict: &mut Verdict) {
         });
         let latest = begun.clone().filter(|tenure| {
             own.is_none_or(|own| {
-                own.span.end < sample.at && Some(own.term) != sample.term || !may_be_split(history, own, tenure)
+                own.span.end < sample.at && Some(own.term) != sample.term
+                    || !may_be_split(history, own, tenure)
             })
         });
         let latest = latest.max_by_key(|tenure| tenure.term);

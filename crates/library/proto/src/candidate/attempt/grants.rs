@@ -6,6 +6,7 @@ use crate::candidate::eligibility::grantable_voters;
 use crate::candidate::voters::Voters;
 use crate::decision::AttemptFailure;
 use crate::event::VoterIndex;
+use crate::memory::Sighting;
 use crate::record::Term;
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
@@ -30,6 +31,7 @@ const SPLIT_VOTE_WINNER_ROUND_TRIPS: u32 = 32;
 pub(in crate::candidate) struct Grant {
     pub voter: VoterIndex,
     pub term: Term,
+    pub sighting: Option<Sighting>,
     pub received: Moment,
 }
 
@@ -133,7 +135,8 @@ impl Grants {
         self.has_rivals.then(|| started_at.plus(voters.round_trip() * round_trips))
     }
 
-    /// Which voters to ask now, in a phase that began at `started_at`. Fails if too few voters are left.
+    /// Which voters to ask now, in a phase that began at `started_at`. Fails if too few voters are left apart
+    /// from the `avoided` ones.
     ///
     /// The attempt first asks a bare quorum, then replaces the voters that did not grant, and asks all voters
     /// if the phase takes long. After a release notification it asks the first voter alone. The other voters
@@ -142,12 +145,13 @@ impl Grants {
     pub(super) fn next_voters_to_request(
         &self,
         voters: &Voters,
+        avoided: VoterSet,
         started_at: Moment,
         now: Moment,
     ) -> Result<VoterSet, AttemptFailure> {
         let list = voters.list().for_leases();
         // A voter that refused is asked again once it is known to be free.
-        let tried = self.voters_that_may_hold_ballot().with(self.plan.skipped_voters);
+        let tried = self.voters_that_may_hold_ballot().with(self.plan.skipped_voters).with(avoided);
         let available =
             grantable_voters(voters, now).intersection(list.voters_counted_for_quorum()).without(tried);
 
@@ -159,7 +163,7 @@ impl Grants {
             self.granted_or_pending().with(self.expected_to_be_released())
         };
 
-        if !list.is_quorum(possible_grants.with(available)) || self.has_lost_race() {
+        if !list.is_quorum(possible_grants.with(available).without(avoided)) || self.has_lost_race() {
             return Err(AttemptFailure::NoQuorum { granted: self.granted_voters(), refused: self.denied });
         }
 
@@ -168,12 +172,12 @@ impl Grants {
         };
         let available = available.iter().filter(is_released).collect();
         let is_late = self.hedge_at(voters, started_at).is_at_or_before(now);
-        Ok(if is_late { available } else { self.select_voters(voters, available) })
+        Ok(if is_late { available } else { self.select_voters(voters, available, avoided) })
     }
 
     /// Which of the `available` voters, which can grant and have no open request, to ask now. Applies until
     /// the attempt falls back to asking all voters.
-    fn select_voters(&self, voters: &Voters, available: VoterSet) -> VoterSet {
+    fn select_voters(&self, voters: &Voters, available: VoterSet, avoided: VoterSet) -> VoterSet {
         let granted_or_pending = self.granted_or_pending();
         if self.requests_first_voter_alone() && self.granted.is_empty() {
             voters.slow_voters_last(available).take(usize::from(granted_or_pending.is_empty())).collect()
@@ -182,7 +186,8 @@ impl Grants {
             // the other voters first, too.
             VoterSet::EMPTY
         } else {
-            voters.list().for_leases().needed(granted_or_pending, voters.slow_voters_last(available))
+            let counted = granted_or_pending.without(avoided);
+            voters.list().for_leases().needed(counted, voters.slow_voters_last(available))
         }
     }
 

@@ -10,7 +10,7 @@ use crate::candidate::eligibility::{GrantPrecondition, eligible};
 use crate::candidate::outbox::RequestKind;
 use crate::candidate::voters::{VoterTracker, Voters};
 use crate::candidate::wake::Wake;
-use crate::candidate::{floor, inert, list_change};
+use crate::candidate::{floor, inert, list_change, supersession};
 use crate::event::VoterIndex;
 use crate::planted::Bug;
 use crate::record::{Observation, Standing, Term};
@@ -98,9 +98,12 @@ fn next_readmission_step(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) 
         return None;
     }
 
-    let is_confirmed =
-        cx.voters.is_lease_quorum(lease.voters_confirmed_when(|sent| watch.since.is_before(sent)))
-            || cx.planted().has(Bug::AdoptWithoutConfirms);
+    let mut confirmed = lease.voters_confirmed_when(|sent| watch.since.is_before(sent));
+    if tracked.lacks_floor() {
+        // An adopted voter votes for this name without a floor, so the others must know of its data first.
+        confirmed = confirmed.intersection(supersession::informed_voters(cx.voters, voter));
+    }
+    let is_confirmed = cx.voters.is_lease_quorum(confirmed) || cx.planted().has(Bug::AdoptWithoutConfirms);
     let may_adopt =
         tracked.adopt_sent().is_none_or(|sent| sent.plus(cx.timing().observe_interval).is_at_or_before(now));
     let precondition = match watch.observation.standing {

@@ -17,7 +17,7 @@ fn pause_fails_while_holder_stays_on_old_server() {
     for (is_copy, is_trusted) in [(false, false), (true, false), (true, true)] {
         run_checked(async |world| {
             if is_trusted {
-                world.trust_data();
+                world.trust_servers(TrustServers::Data);
             }
             leader_and_standbys(world, 1).await;
             if is_copy {
