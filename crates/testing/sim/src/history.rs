@@ -249,6 +249,8 @@ pub(crate) struct Wait {
 #[derive(Clone, Debug)]
 pub struct Pause {
     pub(crate) name: String,
+    /// The operator's host.
+    pub(crate) host: usize,
     /// While it may be in force.
     pub(crate) possible: Span,
     /// From the command's success until its time is up, or `resume` begins.

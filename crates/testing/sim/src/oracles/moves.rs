@@ -10,7 +10,7 @@ use super::safety::{has_ended_by, successions};
 use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::addresses::Side;
 use crate::faults::Fault;
-use crate::history::{History, Tenure};
+use crate::history::{History, Pause, Tenure};
 use crate::process::max_clock_skew;
 use crate::time::{Span, overlap, steps};
 
@@ -137,6 +137,18 @@ pub(super) fn largest_term(history: &History, verdict: &mut Verdict) {
             verdict.check(Oracle::LargestTerm, larger.is_none(), || format!("{larger:?}, then {next:?}"));
         }
     }
+}
+
+/// Whether the holder's addresses have lately led to other servers than those on which the operator has paused.
+pub(super) fn may_miss_pause(history: &History, pause: &Pause, tenure: &Tenure) -> bool {
+    let paused_at = pause.possible.start;
+    let until = pause.guaranteed.as_ref().map_or(paused_at, |span| span.start).max(tenure.span.start);
+    let lately = paused_at.saturating_sub(notice_time(history))..until;
+    let agrees = |voter| {
+        let side = history.address_at(pause.host, voter, paused_at);
+        [pause.host, tenure.host].into_iter().all(|host| history.leads_to(host, voter, side, &lately))
+    };
+    !is_move_harmless(history, until) && !history.present_voters.clone().all(agrees)
 }
 
 /// Whether a majority has formed around each server of one of several voters. One of the two holders has to lose.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_proto::default_fence_margin;
 
 use super::health::Health;
-use super::moves::may_be_split;
+use super::moves::{may_be_split, may_miss_pause};
 use super::{Oracle, Verdict, first_excuse};
 use crate::faults::{Fault, RestartData};
 use crate::history::{Grant, History, Notice, Tenure};
@@ -106,7 +106,13 @@ pub(super) fn pauses(history: &History, verdict: &mut Verdict) {
             }
         }
         let is_shortened = pause.guaranteed.as_ref() != Some(&guaranteed);
-        verdict.is_excused(Oracle::Pause, first_excuse! { LostData if is_shortened });
+        let may_miss_it = |tenure: &&Tenure| may_miss_pause(history, pause, tenure);
+        let mut earlier = history.tenures_of(&pause.name).filter(|tenure| tenure.span.start < guaranteed.end);
+        let excuse = first_excuse! {
+            LostData if is_shortened,
+            MovedAddress if earlier.any(|tenure| may_miss_it(&tenure)),
+        };
+        verdict.is_excused(Oracle::Pause, excuse);
         if guaranteed.is_empty() {
             continue;
         }
@@ -114,7 +120,7 @@ pub(super) fn pauses(history: &History, verdict: &mut Verdict) {
             tenure.span.start < guaranteed.end
                 && tenure.last_act.unwrap_or_default().max(tenure.verified_until) > guaranteed.start
         };
-        let work = history.tenures_of(&pause.name).find(acts_in_it);
+        let work = history.tenures_of(&pause.name).filter(acts_in_it).find(|tenure| !may_miss_it(tenure));
         verdict.check(Oracle::Pause, work.is_none(), || format!("in the pause {guaranteed:?}: {work:?}"));
     }
 }

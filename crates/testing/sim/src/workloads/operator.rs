@@ -47,7 +47,13 @@ pub async fn pause(process: Arc<Process>, duration: Duration) {
     let world = &process.world;
     let began = time::now();
     let index = world.history().pauses.len();
-    world.history().pauses.push(Pause { name: NAME.to_owned(), possible: began..NEVER, guaranteed: None });
+    let host = process.host.number;
+    world.history().pauses.push(Pause {
+        name: NAME.to_owned(),
+        host,
+        possible: began..NEVER,
+        guaranteed: None,
+    });
     let running = CommandRecorder::begin(&process, CommandKind::Pause);
     let result = pause::pause(&config(&process), ONE_ELECTION, duration, None, |_| Ok(())).await.map(drop);
     running.end(&result);

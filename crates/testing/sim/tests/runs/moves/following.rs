@@ -39,6 +39,25 @@ fn standby_does_not_lead_while_holder_renews_on_trusted_copy() {
     }));
 }
 
+/// Seed 17994071000117. The follower has seen later versions on the old server, so the copy begins a new memory.
+#[test]
+fn follower_that_resets_fully_trusted_copy_waits_for_its_holder() {
+    let history = run_checked(async |world| {
+        world.trust_servers(TrustServers::All);
+        leader_and_standbys(world, 0).await;
+        promote_replica(world);
+        candidate(world, 1);
+        sleep(4 * TTL).await;
+        move_address(world, None, NEVER);
+        Fault::Stall(1).inject(world, 2 * TTL);
+        Fault::Kill(0).inject(world, MS);
+        candidate(world, 2);
+        sleep(4 * TTL).await;
+        assert_eq!(workers(world), 1);
+    });
+    assert_no_overlap(&history);
+}
+
 #[test]
 fn minute_begins_anew_when_check_finds_old_server() {
     assert_no_loss(&run_checked(async |world| {
