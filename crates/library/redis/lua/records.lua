@@ -96,6 +96,9 @@ function records.classify_lease_key(request, record)
     if left < 0 or left > voter.MAX_TTL then
       -- No lease lasts that long.
       redis.call('DEL', request.lease_key)
+    elseif voter.NEEDS_KEY then
+      -- With `all` a new memory does not wait, so only the key protects the holder.
+      return 'foreign'
     end
     return 'free'
   end
