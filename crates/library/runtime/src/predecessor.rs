@@ -329,20 +329,19 @@ impl Predecessor {
         let reason = if has_lost_quorum { ElectionReason::Expired } else { self.outcome(now).0 };
         match (reason, self.seen.as_ref().and_then(|seen| seen.term)) {
             (ElectionReason::Released, _) => {
-                self.recent_expiry(now).map_or(Succession::Released, Succession::Expired)
+                self.recent_expiry().map_or(Succession::Released, Succession::Expired)
             }
             (ElectionReason::Expired, Some(term)) => Succession::Expired(term),
             _ => Succession::Unknown,
         }
     }
 
-    /// The term that expired before a holder which has appeared only just now. That holder may have been a
-    /// failed attempt, whose release must not hide the expiry.
-    fn recent_expiry(&self, now: Moment) -> Option<Term> {
+    /// The term that expired before a holder which has shown signs of life only briefly. That holder may have
+    /// been a failed attempt, whose release must not hide the expiry, however late it comes.
+    fn recent_expiry(&self) -> Option<Term> {
         let seen = self.seen.as_ref()?;
         let (term, first_seen) = seen.after_expiry?;
-        let released = if let LeadershipEnd::Released(at) = seen.end { at } else { now };
-        (released.leader_elapsed(first_seen) < seen.ttl / HANDOVER_TTL_DIVISOR).then_some(term)
+        (seen.last_seen_alive.leader_elapsed(first_seen) < seen.ttl / HANDOVER_TTL_DIVISOR).then_some(term)
     }
 
     /// When the leader with `ballot` was last seen alive.
@@ -513,15 +512,18 @@ mod tests {
 
     #[test]
     fn failed_attempt_release_does_not_hide_earlier_expiry() {
-        for (second, succession) in [(12, Succession::Expired(7)), (20, Succession::Released)] {
+        let expired = Succession::Expired(7);
+        for (second, renews, succession) in
+            [(12, false, expired), (20, false, expired), (20, true, Succession::Released)]
+        {
             let mut predecessor = predecessor();
             observe_other_leader(&mut predecessor, 0, 0, false, true);
             predecessor.set_term(7);
             let observation = &observation(RecordLocation::Memory, 11, Ballot(2), false);
-            predecessor.observed(
-                Some(Ballot(2)),
-                ObservedRecord { voter: 0, observation, received: at(11), renewed: false },
-            );
+            let first = ObservedRecord { voter: 0, observation, received: at(11), renewed: false };
+            predecessor.observed(Some(Ballot(2)), first);
+            predecessor
+                .observed(Some(Ballot(2)), ObservedRecord { received: at(second), renewed: renews, ..first });
             (0..2).for_each(|voter| predecessor.record_grant_after_release(Ballot(2), voter, at(second)));
             assert_eq!(predecessor.succession(at(second)), succession);
         }

@@ -56,6 +56,12 @@ fn churn_may_have_clean_stop_until_successor_has_read_history() {
     simulate(&["run", "17994090040017", "1"]);
 }
 
+/// A standby is cut off between its grant and its work, and releases much later.
+#[test]
+fn late_release_of_failed_attempt_does_not_hide_crash_from_churn() {
+    simulate(&["run", "17994100000316", "1"]);
+}
+
 /// A standby is shut down between its grant and its work.
 #[test]
 #[ignore = "tier 3"]
