@@ -31,14 +31,12 @@ if os.system("unshare --uts true 2>/dev/null") != 0:
     namespaces.append("--map-root-user")
 os.execvp("unshare", ["unshare", *namespaces, sys.executable, "-u", "-c", {JOB!r}, *sys.argv[1:]])
 """
-#: On a busy machine a server may respond too late to count as unused, so each scenario gets several sets of servers.
-SETS = 3
-SCENARIOS: dict[str, tuple[int, dict[str, float]]] = {
-    "one server and no limit": (1, {}),
-    "three servers and a short wait": (3, {"wait": 0.3}),
-    "five servers": (5, {"wait": 5}),
-    "a wait as long as the ttl": (1, {"wait": 10, "ttl": 10}),
-    "many processes at once": (3, {"wait": 0}),
+#: The simulation has the cases with several unused servers, because those must all respond within 0.1 s.
+SCENARIOS: dict[str, dict[str, float]] = {
+    "no limit": {},
+    "a short wait": {"wait": 5},
+    "a wait as long as the ttl": {"wait": 10, "ttl": 10},
+    "many processes at once": {"wait": 0},
 }
 #: Errors that a busy machine can cause. They are inconclusive, so the attempt is repeated.
 TIMED_OUT = ("UndecidedError", "VotersMissingError")
@@ -74,26 +72,17 @@ def crash(holder: Program) -> None:
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS)
-def test_first_lock_on_unused_servers_is_immediate(
+def test_first_lock_on_unused_server_is_immediate(
     scenario: str, new_servers: Callable[..., Servers], run_python: Run
 ) -> None:
-    count, settings = SCENARIOS[scenario]
-    sets = [new_servers(count, is_new=True) for _ in range(SETS)]
+    servers = new_servers(1, is_new=True)
     # The default TTL plus 3 s.
     time.sleep(13)
     names = [f"invoice-{number}" for number in range(8 if "many" in scenario else 1)]
-    for servers in sets:
-        # The jobs request their locks together, once all interpreters have started.
-        begin = time.time() + len(names) / 4
-        code = JOB.replace("try:", f"time.sleep(max(0, {begin} - time.time()))\ntry:")
-        jobs = [start(run_python, servers, name, 0, code, **settings) for name in names]
-        outcomes = [outcome(job) for job in jobs]
-        for place, name in enumerate(names):
-            while outcomes[place]["error"] in TIMED_OUT and time.time() < begin + 10:
-                outcomes[place] = outcome(start(run_python, servers, name, 0, JOB, **settings))
-        if time.time() < begin + 10 and all(tried == {"error": None, "log": ""} for tried in outcomes):
-            return
-    pytest.fail(str(outcomes))
+    # The jobs request their locks together, once all interpreters have started.
+    code = JOB.replace("try:", f"time.sleep(max(0, {time.time() + len(names) / 4} - time.time()))\ntry:")
+    jobs = [start(run_python, servers, name, 0, code, **SCENARIOS[scenario]) for name in names]
+    assert [outcome(job) for job in jobs] == [{"error": None, "log": ""}] * len(names)
 
 
 def test_crashed_local_holder_is_replaced_after_ttl(three_servers: Servers, run_python: Run) -> None:
