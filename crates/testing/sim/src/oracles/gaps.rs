@@ -134,6 +134,7 @@ impl Gap<'_> {
                 && !history.address_changes().any(|at| window.contains(&at))
                 && !history.exits.values().any(|exit| window.contains(&exit.at))
                 && Health::of_all(history).apart_from_moves().reaches_all_voters(&window)
+                && !self.overlaps_operator_window(&window)
                 && history.waiters(name, &window).next().is_some()
         };
         let Some(start) = steps(span.start.max(joined)..span.end, history.ttl / 10).find(applies) else {

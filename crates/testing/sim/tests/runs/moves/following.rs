@@ -48,9 +48,10 @@ fn follower_that_resets_fully_trusted_copy_waits_for_its_holder() {
         promote_replica(world);
         candidate(world, 1);
         sleep(4 * TTL).await;
-        move_address(world, None, NEVER);
         Fault::Stall(1).inject(world, 2 * TTL);
-        Fault::Kill(0).inject(world, MS);
+        Fault::Shutdown(0).inject(world, MS);
+        sleep(SECOND).await;
+        move_address(world, None, NEVER);
         candidate(world, 2);
         sleep(4 * TTL).await;
         assert_eq!(workers(world), 1);

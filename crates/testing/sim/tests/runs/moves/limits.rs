@@ -43,10 +43,10 @@ fn lock_on_unused_server_overlaps_only_until_next_check() {
 }
 
 #[test]
-fn two_of_three_moved_voters_overlap_for_at_most_minute() {
+fn three_moved_voters_overlap_for_at_most_minute() {
     let history = run_checked_with_voters(3, async |world| {
         leader_and_standbys(world, 0).await;
-        for voter in 0..2 {
+        for voter in 0..3 {
             Fault::AddressMove(links(None, voter)).inject(world, NEVER);
         }
         candidate(world, 1);

@@ -38,7 +38,7 @@ fn pause_fails_while_holder_stays_on_old_server() {
 /// The standbys on the old server wait for an earlier pause, which ends during the second one.
 #[test]
 fn standby_on_old_server_obeys_pause_on_new_server() {
-    run_with_voters(1, async |world| {
+    run_checked(async |world| {
         leader_and_standbys(world, 1).await;
         pause(world, 3 * TTL).await;
         move_address(world, None, NEVER);
@@ -55,7 +55,7 @@ fn standby_on_old_server_obeys_pause_on_new_server() {
 /// The leader leaves the old server, whose standby has never checked.
 #[test]
 fn standby_on_old_server_does_not_succeed_leader_that_has_followed() {
-    run_with_voters(1, async |world| {
+    run_checked(async |world| {
         leader_and_standbys(world, 1).await;
         move_address(world, None, NEVER);
         candidate(world, 2);

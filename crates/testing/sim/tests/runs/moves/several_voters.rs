@@ -50,6 +50,20 @@ fn locks_exclude_each_other_while_addresses_differ_for_five_minutes() {
     assert!((0..2).all(|host| history.tenures.iter().filter(|tenure| tenure.host == host).count() > 20));
 }
 
+/// The new servers are a majority. The third voter's sighting makes the holder check at once, and reserve in time.
+#[test]
+fn holder_learns_from_third_voter_that_two_have_moved() {
+    assert_no_overlap(&run_checked_with_voters(3, async |world| {
+        leader_and_standbys(world, 0).await;
+        for voter in 0..2 {
+            Fault::AddressMove(links(None, voter)).inject(world, NEVER);
+        }
+        candidate(world, 1);
+        sleep(MINUTE + 4 * TTL).await;
+        assert_eq!(workers(world), 1);
+    }));
+}
+
 /// No process lives for long enough to check an address.
 #[test]
 fn brief_jobs_on_different_servers_exclude_each_other() {
