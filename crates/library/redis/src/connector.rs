@@ -146,9 +146,7 @@ impl Connector {
     /// A connector to the same address, whose failures do not show in this one's errors and warnings.
     pub(super) fn for_checks(&self) -> Self {
         let authenticator = self.authenticator.with_same_password();
-        let dialer = self.dialer.with_same_last_address();
-        // Checks run only next to a working connection, so their errors are not due to the URL's scheme.
-        dialer.record_success();
+        let dialer = self.dialer.for_second_connection();
         Self {
             authenticator,
             dialer,

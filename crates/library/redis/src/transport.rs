@@ -116,8 +116,11 @@ impl Resolver {
 #[derive(Default)]
 pub(super) struct Dialer {
     resolver: Resolver,
-    /// The IP address that last accepted a connection.
+    /// Of a name with several IP addresses, the one that last accepted a connection.
     last_address: Arc<std::sync::Mutex<Option<SocketAddr>>>,
+    /// Whether the next connection tries `last_address` first. Otherwise it tries that address last, because it
+    /// replaces a connection that has failed, perhaps to a proxy that still accepts.
+    prefers_last_address: AtomicBool,
     /// Whether the current attempt has a TCP connection, but no TLS session.
     is_connected: AtomicBool,
     /// Whether the current attempt uses TLS.
@@ -132,9 +135,17 @@ pub(super) struct Dialer {
 }
 
 impl Dialer {
-    /// A dialer that shares with this one which IP address worked last, and keeps its progress to itself.
-    pub(super) fn with_same_last_address(&self) -> Self {
-        Self { last_address: Arc::clone(&self.last_address), ..Self::default() }
+    /// A dialer for connections next to a working one of this dialer. It begins with the same IP address, and keeps
+    /// its progress to itself.
+    pub(super) fn for_second_connection(&self) -> Self {
+        let dialer = Self { last_address: Arc::clone(&self.last_address), ..Self::default() };
+        dialer.record_success();
+        dialer.prefer_last_address(true);
+        dialer
+    }
+
+    pub(super) fn prefer_last_address(&self, has_worked: bool) {
+        self.prefers_last_address.store(has_worked, Ordering::Relaxed);
     }
 
     pub(super) fn certificate(&self) -> Option<CertificateValidity> {
@@ -183,13 +194,17 @@ impl Dialer {
 
     async fn connect(&self, host: &str, port: u16) -> Result<Box<dyn net::Stream>, VoterError> {
         let addresses = self.resolver.resolve(host, port).await?;
-        let addresses = in_dialling_order(addresses, *crate::lock(&self.last_address));
+        let has_several = addresses.len() > 1;
+        let prefers_last = self.prefers_last_address.load(Ordering::Relaxed);
+        let addresses = in_dialling_order(addresses, *crate::lock(&self.last_address), prefers_last);
         let connect = |address| async move {
             let socket = net::connect(address).await.map_err(|error| VoterError::from_io_error(&error))?;
             Ok((address, socket))
         };
         let (address, socket) = first_success(addresses.into_iter().map(connect).collect()).await?;
-        *crate::lock(&self.last_address) = Some(address);
+        if has_several {
+            *crate::lock(&self.last_address) = Some(address);
+        }
         self.is_connected.store(true, Ordering::Relaxed);
         self.record_connect_progress();
         Ok(socket)
@@ -222,10 +237,16 @@ pub(super) async fn dial(address: &Address, dialer: &Dialer) -> Result<Stream, V
     Ok(ReadLimited { stream, budget: MAX_RESPONSE_BYTES })
 }
 
-/// Puts the address that worked `last` first, and lets IPv4 and IPv6 alternate, so that a family without a route
-/// costs only one delay.
-fn in_dialling_order(mut addresses: Vec<SocketAddr>, last: Option<SocketAddr>) -> Vec<SocketAddr> {
-    addresses.sort_by_key(|address| Some(*address) != last);
+/// Begins with the `last` address or with its successor, and lets IPv4 and IPv6 alternate, so that a family without a
+/// route costs only one delay.
+fn in_dialling_order(
+    mut addresses: Vec<SocketAddr>,
+    last: Option<SocketAddr>,
+    prefers_last: bool,
+) -> Vec<SocketAddr> {
+    if let Some(place) = addresses.iter().position(|&address| Some(address) == last) {
+        addresses.rotate_left(place + usize::from(!prefers_last));
+    }
     for next in 1..addresses.len() {
         let was_ipv4 = addresses[next - 1].is_ipv4();
         if let Some(offset) = addresses[next..].iter().position(|address| address.is_ipv4() != was_ipv4) {
@@ -311,13 +332,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_one_address_is_dialled_beginning_with_the_one_that_worked() -> io::Result<()> {
+    async fn check_dials_only_address_that_works_and_reconnect_only_next_one() -> io::Result<()> {
         let listeners = [TcpListener::bind("127.0.0.1:0")?, TcpListener::bind("127.0.0.1:0")?];
         let [first, second] = [listeners[0].local_addr()?, listeners[1].local_addr()?];
         let dialer = Dialer::default();
         assert!(connect_to(&dialer, vec![first, second]).await);
-        assert!(connect_to(&dialer, vec![second, first]).await);
-        assert!(connect_to(&dialer, vec![second]).await);
+        assert!(connect_to(&dialer.for_second_connection(), vec![second, first]).await);
+        assert!(connect_to(&dialer, vec![first, second]).await);
 
         for (listener, expected) in listeners.iter().zip([2, 1]) {
             listener.set_nonblocking(true)?;
@@ -348,8 +369,9 @@ mod tests {
     fn address_families_alternate() {
         let [a, b, c] = [1, 2, 3].map(|port| SocketAddr::from(([0_u16; 8], port)));
         let [x, y] = [1, 2].map(|port| SocketAddr::from(([0_u8; 4], port)));
-        assert_eq!(in_dialling_order(vec![a, b, c, x, y], None), [a, x, b, y, c]);
-        assert_eq!(in_dialling_order(vec![a, b, c, x, y], Some(y)), [y, a, x, b, c]);
+        assert_eq!(in_dialling_order(vec![a, b, c, x, y], None, false), [a, x, b, y, c]);
+        assert_eq!(in_dialling_order(vec![a, b, c, x, y], Some(y), true), [y, a, x, b, c]);
+        assert_eq!(in_dialling_order(vec![a, b, c], Some(b), false), [c, a, b]);
     }
 
     #[tokio::test]

@@ -26,6 +26,7 @@ impl RunningCheck {
         let outcome = tokio::time::timeout(limit, self.find_server(&check)).await;
         let outcome = outcome.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout)));
         let error = outcome.as_ref().err().cloned();
+        voter.check_connector.dialer.prefer_last_address(error.is_none());
         let finding = outcome.unwrap_or_else(|error| Finding::Failed(classify(&error)));
         let (keeps_failing, change) = self.0.update(|state| {
             let had_moved = state.address.has_moved();
