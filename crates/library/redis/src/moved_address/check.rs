@@ -50,6 +50,8 @@ impl RunningCheck {
             _ => {}
         }
         match error {
+            // A server that hangs is reported as a failing voter.
+            Some(_) if old.liveness.suspected_dead_for().is_some() => {}
             Some(error) if keeps_failing => self.report_failure(error, check.failure_lifetime()),
             None if lock(&voter.checks_fail_until).take().is_some() => {
                 tracing::info!(voter = name, "the voter's address can be checked again");
