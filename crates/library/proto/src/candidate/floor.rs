@@ -42,7 +42,8 @@ pub(super) fn is_reset_due(voters: &Voters) -> bool {
 
 /// See [`super::Candidate::is_about_to_reset`].
 pub(super) fn is_about_to_reset(voters: &Voters) -> bool {
-    voters.any_lacks_floor() && is_reset_due(voters) && voters.settings().on_epoch_reset != ResetPolicy::Halt
+    let would_halt = voters.settings().on_epoch_reset == ResetPolicy::Halt && voters.has_seen_earlier_term();
+    is_reset_due(voters) && !would_halt
 }
 
 /// How long an epoch reset waits for a voter's response, which may still show another list of voters or an

@@ -162,12 +162,15 @@ fn should_give_up(
     // If the only obstacle is that the leader's TTL differs too much from this candidate's, keep waiting:
     // that leader may have crashed.
     let may_recover = view.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
+    // There is no wait estimate before an empty server has its floor, and the holder of a reservation follows only then.
+    let is_reserved = view.is_reserved(now.at) && view.wait().is_some();
     // Also require a known holder, because the lease shows as taken a moment before its holder is known.
     let is_taken = view.is_taken()
         && (view.leader(now.at).is_some_and(|leader| {
             !is_earlier_pod_of_own_job(handle, leader.identity.as_deref())
                 && !others.needs_confirmation(&leader)
-        }) || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some() || voter.reserved));
+        }) || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some())
+            || is_reserved);
     let is_past_max_wait = waited > limit + ttl * MAX_EXTRA_WAIT_TTLS && view.inert_reason().is_none();
     let waits_for_voters = matches!(acquire, Acquire::Once { .. }) && waited < MAX_QUORUM_OUTAGE.min(2 * ttl);
 

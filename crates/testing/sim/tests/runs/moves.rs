@@ -7,6 +7,7 @@ mod several_voters;
 
 use quorate_proto::TrustServers;
 use quorate_sim::oracles::Verdict;
+use quorate_sim::workloads::cron::{Job, NotElectedReason, exec_once};
 use quorate_sim::workloads::work;
 use tokio::sync::watch;
 
@@ -243,6 +244,29 @@ fn short_locks_move_to_new_server_after_minute() {
         sleep(MINUTE + 4 * TTL).await;
         assert!(holders(world).contains(&1));
     }));
+}
+
+/// The holder follows only to a server with a floor, which nobody but the jobs can give it.
+#[test]
+fn jobs_on_new_server_let_short_locks_follow() {
+    run_with_voters(1, async |world| {
+        world.network.set_one_way_ms(5);
+        let_voters_join(world).await;
+        world.start(0, take_short_locks);
+        sleep(TTL).await;
+        move_address(world, None, NEVER);
+        sleep(TTL).await;
+        let mut obstacles = Vec::new();
+        for number in 0..20 {
+            let job = Job { number, duration: SECOND, uid: None };
+            obstacles.push(result_of(world, 1, |process| exec_once(process, job)).await);
+            sleep(TTL / 2).await;
+            if obstacles.last() != Some(&Some(NotElectedReason::Reserved)) {
+                break;
+            }
+        }
+        assert!((2..20).contains(&obstacles.len()), "{obstacles:?}");
+    });
 }
 
 #[test]
