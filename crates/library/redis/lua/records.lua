@@ -77,6 +77,7 @@ end
 
 -- The lease key: 'free', 'holder' or 'foreign'. A key of Quorate that does not match the record is stale, and counts as free.
 -- It is left to expire: its holder may still work, as after a backup, and the key keeps Redlock clients out.
+-- `request.has_stale_key` then says so.
 function records.classify_lease_key(request, record)
   local value = redis.pcall('GET', request.lease_key)
   if not value then
@@ -96,9 +97,8 @@ function records.classify_lease_key(request, record)
     if left < 0 or left > voter.MAX_TTL then
       -- No lease lasts that long.
       redis.call('DEL', request.lease_key)
-    elseif voter.NEEDS_KEY then
-      -- With `all` a new memory does not wait, so only the key protects the holder.
-      return 'foreign'
+    else
+      request.has_stale_key = true
     end
     return 'free'
   end

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_proto::whole_ms;
-use quorate_proto::{Ballot, LeaseKey, MAX_TTL, TrustServers};
+use quorate_proto::{Ballot, LeaseKey, MAX_TTL};
 
 use super::{RequestContext, Server};
 
@@ -30,8 +30,8 @@ impl StoredKey {
 }
 
 impl RequestContext<'_> {
-    /// Whether the key is Quorate's, and does not match the record.
-    fn is_stale(&self, key: StoredKey) -> bool {
+    /// Whether the key is Quorate's, and does not match the record. Such a key counts as free.
+    pub(super) fn is_stale(&self, key: StoredKey) -> bool {
         key.holder.is_some() && key.holder != self.memory.record_or_summary(self.caller.election).1.holder
     }
 
@@ -58,12 +58,9 @@ impl RequestContext<'_> {
     }
 
     pub(super) fn lease_key(&self) -> LeaseKey {
-        let Some(key) = self.key else { return LeaseKey::Free };
+        let Some(key) = self.key.filter(|&key| !self.is_stale(key)) else { return LeaseKey::Free };
         let left = key.left(self.server);
         match key.holder {
-            // With `all` a new memory does not wait, so only the key protects the holder.
-            _ if self.is_stale(key) && self.trust == TrustServers::All => LeaseKey::Foreign { left },
-            _ if self.is_stale(key) => LeaseKey::Free,
             Some(_) => LeaseKey::Holders { left: left.unwrap_or(Duration::MAX) },
             None => LeaseKey::Foreign { left },
         }

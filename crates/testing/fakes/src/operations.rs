@@ -160,6 +160,11 @@ impl RequestContext<'_> {
             }
             return VoterResponse::Refused(Refusal::Changed);
         }
+        // With `all` a new memory does not wait, so only a stale key protects its holder.
+        let has_stale_key = self.key.is_some_and(|key| self.is_stale(key));
+        if has_stale_key && self.trust == TrustServers::All && !matches!(term, GrantTerm::Adopt(_)) {
+            return VoterResponse::Refused(Refusal::Foreign);
+        }
         match self.lease_key() {
             LeaseKey::Foreign { .. } if !self.planted.has(Bug::ForeignOverwritten) => {
                 return VoterResponse::Refused(Refusal::Foreign);
