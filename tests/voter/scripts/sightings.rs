@@ -17,10 +17,10 @@ on_real_and_simulated! {
         assert_eq!(report(&fixture, OF_B).await, None, "a voter without a floor gives none to others");
         let seen = fixture.join(100).await.seen;
         assert_eq!(report(&fixture, OF_B).await, Some(OF_B));
-        assert_eq!(report(&fixture, Sighting { began_us: 5, ..OF_B }).await, Some(OF_B));
+        assert_eq!(report(&fixture, Sighting { voter: 2, began_us: 5 }).await, Some(OF_B));
         assert_eq!(fixture.grant(1, 0, seen).await, VoterResponse::Granted { term: 101, version: 1, sighting: Some(OF_B) });
 
-        let of_c = Sighting { voter: 2, began_us: 5 };
+        let of_c = Sighting { voter: 2, began_us: OF_B.began_us + 1 };
         assert_eq!(report(&fixture, of_c).await, Some(of_c));
     }
 }

@@ -55,7 +55,7 @@ pub struct PollOptions {
     pub unchanged: Option<Duration>,
     /// Asks a voter that stores another voter's name to take the name in the caller's configuration.
     pub claim: Option<VoterRenameRequest>,
-    /// Asks a voter with a floor to store this sighting, unless it has a later one of the same voter.
+    /// Asks a voter with a floor to store this sighting, unless it has one of newer data.
     pub sighting: Option<Sighting>,
     /// The caller's TTL, if another voter knows of newer data than the caller sees at this voter. The process
     /// then checks whether the address has moved. The voter is not told.

@@ -32,7 +32,7 @@ pub struct Memory {
     /// A counter that grows with each removal of a released record. The counter is at least the version of
     /// every removed record.
     pub removals: u64,
-    /// The last sighting that this voter has stored, for ten minutes.
+    /// The sighting of the newest data that this voter was told of, for ten minutes.
     pub sighting: Option<Sighting>,
 }
 

@@ -20,9 +20,7 @@ impl RequestContext<'_> {
     }
 
     pub(super) fn store_sighting(&mut self, sighting: Sighting) {
-        let is_known = self
-            .shown_sighting()
-            .is_some_and(|known| known.voter == sighting.voter && known.began_us >= sighting.began_us);
+        let is_known = self.shown_sighting().is_some_and(|known| known.began_us >= sighting.began_us);
         if self.memory.floor.is_some() && !is_known {
             self.memory.sighting = Some(StoredSighting { sighting, stored_us: self.server.time_us });
         }

@@ -120,13 +120,12 @@ impl Campaign {
         let avoided = supersession::avoided(voters);
         let eligible = eligibility::eligible_voters(voters, now).without(avoided);
         let responsive = eligible.without(self.recently_silent);
-        match [responsive, eligible].into_iter().find(|&quorum| voters.is_lease_quorum(quorum)) {
-            Some(quorum) => Some((quorum, None)),
-            None => {
-                let release = OngoingRelease::find(voters, self.recently_silent.with(avoided), now)?;
-                Some((VoterSet::EMPTY, Some(release)))
-            }
+        if let Some(quorum) =
+            [responsive, eligible].into_iter().find(|&quorum| voters.is_lease_quorum(quorum))
+        {
+            return Some((quorum, None));
         }
+        Some((VoterSet::EMPTY, Some(OngoingRelease::find(voters, self.recently_silent.with(avoided), now)?)))
     }
 
     pub(super) fn on_elected(&mut self) {
