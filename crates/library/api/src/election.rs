@@ -12,7 +12,7 @@ use quorate_runtime::{
 };
 use quorate_steering::{JoinedElection, Node};
 use tokio::runtime::Handle;
-use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
+use tokio::time::{MissedTickBehavior, interval, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
@@ -390,10 +390,10 @@ async fn sleep_while_running(duration: Duration) {
     /// A try gets at least this many turns on the CPU. A poll and an attempt need about five, so a few attempts
     /// may fail.
     const STEPS: u32 = 20;
-    let step = duration / STEPS;
-    let mut steps = interval_at(Instant::now() + step, step);
+    let mut steps = interval(duration / STEPS);
     steps.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    for _ in 0..STEPS {
+    // The first tick is immediate.
+    for _ in 0..=STEPS {
         steps.tick().await;
     }
 }

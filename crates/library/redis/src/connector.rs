@@ -148,8 +148,8 @@ impl Connector {
         let authenticator = self.authenticator.with_same_password();
         let dialer = self.dialer.for_second_connection();
         Self {
-            authenticator,
             dialer,
+            authenticator,
             ..Self::new(self.settings.clone(), ServerKind::Standalone, Arc::default())
         }
     }

@@ -367,11 +367,11 @@ mod tests {
 
     #[test]
     fn address_families_alternate() {
-        let [a, b, c] = [1, 2, 3].map(|port| SocketAddr::from(([0_u16; 8], port)));
-        let [x, y] = [1, 2].map(|port| SocketAddr::from(([0_u8; 4], port)));
-        assert_eq!(in_dialling_order(vec![a, b, c, x, y], None, false), [a, x, b, y, c]);
-        assert_eq!(in_dialling_order(vec![a, b, c, x, y], Some(y), true), [y, a, x, b, c]);
-        assert_eq!(in_dialling_order(vec![a, b, c], Some(b), false), [c, a, b]);
+        let [a6, b6, c6] = [1, 2, 3].map(|port| SocketAddr::from(([0_u16; 8], port)));
+        let [a4, b4] = [1, 2].map(|port| SocketAddr::from(([0_u8; 4], port)));
+        assert_eq!(in_dialling_order(vec![a6, b6, c6, a4, b4], None, false), [a6, a4, b6, b4, c6]);
+        assert_eq!(in_dialling_order(vec![a6, b6, c6, a4, b4], Some(b4), true), [b4, a6, a4, b6, c6]);
+        assert_eq!(in_dialling_order(vec![a6, b6, c6], Some(b6), false), [c6, a6, b6]);
     }
 
     #[tokio::test]

@@ -160,7 +160,7 @@ fn short_waits_add_up_to_acquire_abandoned_lock() {
 
 /// Runs a script with three and with five servers that have been running for a TTL and 3 s. One of them
 /// responds later than the others.
-fn on_unused_servers(lateness: Duration, script: impl AsyncFn(&Arc<World>)) {
+fn on_unused_servers(lateness: Duration, script: impl AsyncFn(&Arc<World>) + Copy) {
     for voters in [3, 5] {
         run_with_voters(voters, async |world| {
             sleep(TTL + 3 * SECOND).await;
