@@ -153,11 +153,20 @@ pub(super) fn may_miss_pause(history: &History, pause: &Pause, tenure: &Tenure) 
 
 /// Whether a majority has formed around each server of one of several voters. One of the two holders has to lose.
 pub(super) fn shares_voters_with_rival(history: &History, tenure: &Tenure) -> bool {
+    history.present_voters.len() > 1 && has_rival(history, tenure)
+}
+
+/// With `trustServers: all`, a rival's reservation replaces the lease key, and so ends the lease at once.
+pub(super) fn may_be_evicted_by_rival(history: &History, tenure: &Tenure) -> bool {
+    history.trust == TrustServers::All && has_rival(history, tenure)
+}
+
+fn has_rival(history: &History, tenure: &Tenure) -> bool {
     let is_rival = |other: &Tenure| {
         overlap(&history.while_alive(other.process, &other.span), &tenure.span)
             && may_be_split(history, tenure, other)
     };
-    history.present_voters.len() > 1 && history.tenures_of(&tenure.name).any(is_rival)
+    history.tenures_of(&tenure.name).any(is_rival)
 }
 
 /// A follower that has seen later versions in the other copy of a trusted memory takes this copy for a backup.

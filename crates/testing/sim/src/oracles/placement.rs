@@ -41,13 +41,13 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
         });
         let excuse = |wait: &Wait| {
             let waiting = wait.span.start.saturating_sub(QUEUE_FALLBACK_PERIOD)..served;
-            // Waiters race after a holder has crashed (docs/reference/limits.md).
+            // Waiters race after a holder has crashed (docs/reference/limits.md), also if its grant was still under way.
             let has_crashed_holder = history.grants.iter().any(|grant| {
                 overlap(&grant.span, &waiting)
                     && history
                         .exits
                         .get(&grant.process)
-                        .is_some_and(|exit| exit.is_killed && grant.span.contains(&exit.at))
+                        .is_some_and(|exit| exit.is_killed && exit.at < grant.span.end)
             });
             let keeper = queue_keeper(history, wait.span.start);
             first_excuse! { ProcessEnded if has_crashed_holder, VoterChange if may_move_queue(history, &wait.span) }

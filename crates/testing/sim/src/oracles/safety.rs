@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_proto::default_fence_margin;
 
 use super::health::Health;
-use super::moves::{may_be_split, may_miss_pause};
+use super::moves::{may_be_evicted_by_rival, may_be_split, may_miss_pause};
 use super::{Oracle, Verdict, first_excuse};
 use crate::faults::{Fault, RestartData};
 use crate::history::{Grant, History, Notice, Tenure};
@@ -74,7 +74,10 @@ pub(super) fn validity(history: &History, verdict: &mut Verdict) {
         let health = Health::of_host(history, tenure.host);
         verdict.judge(
             Oracle::Validity,
-            first_excuse! { Stall if promise.notice == Notice::Lapsed && health.has_stall(&grace) },
+            first_excuse! {
+                Stall if promise.notice == Notice::Lapsed && health.has_stall(&grace),
+                TwoLeaders if may_be_evicted_by_rival(history, tenure),
+            },
             is_granted_by_majority(history, &tenure.name, tenure.process, &needed),
             || format!("the voters have not granted {needed:?} ({:?}) to {tenure:?}", promise.notice),
         );

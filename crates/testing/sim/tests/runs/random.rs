@@ -77,6 +77,18 @@ fn sidecar_that_is_killed_during_its_last_promise_need_not_release() {
 
 #[test]
 #[ignore = "tier 3"]
+fn waiters_may_race_after_kill_of_process_whose_grant_is_under_way() {
+    simulate(&["run", "17994300000182", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
+fn rival_on_former_server_may_end_lease_on_fully_trusted_copy() {
+    simulate(&["run", "17994300000391", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
