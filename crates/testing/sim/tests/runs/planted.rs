@@ -11,7 +11,7 @@ use super::*;
 /// A text in the voters' scripts, and what replaces it.
 type Bug = (&'static str, &'static str);
 
-const HOST_1_IS_REFUSED: Bug = ("elseif key == 'foreign' then", "elseif string.find(who, 'host%-1') then");
+const HOST_1_IS_REFUSED: Bug = ("elseif key == 'foreign' or", "elseif string.find(who, 'host%-1') or");
 const RENEWS_NOTHING: Bug =
     ("renew(request, record, key, ballot, ttl)\n  return 'confirmed", "return 'confirmed");
 const RELEASES_NOTHING: Bug =
@@ -270,7 +270,7 @@ fn oracle_detects_broken_revision_ready_without_trial() {
 
 #[test]
 fn oracle_detects_stuck_rollout() {
-    let bug = (HOST_1_IS_REFUSED.0, "elseif string.find(who, 'pod%-1') then");
+    let bug = (HOST_1_IS_REFUSED.0, "elseif string.find(who, 'pod%-1') or");
     assert_caught(Oracle::Rollout, bug, async |world| release(world, GOOD, 2 * TTL).await);
 }
 
