@@ -167,7 +167,7 @@ fn print_resumed(report: &PauseReport, subject: &str) -> io::Result<()> {
         Some((leader, took)) => {
             output::print(&format!("{} leads, seen after {took} ms\n", leader_with_term(leader)))
         }
-        None if has_waited => output::print("nobody leads yet; is there a candidate?\n"),
+        None if has_waited => output::print("no leader is seen yet; is there a candidate?\n"),
         None => Ok(()),
     }
 }
@@ -226,8 +226,8 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
             ));
         }
         PauseEvent::MayRemainOnFormerServer => output::print_error(
-            "if a voter's address has moved during the pause, the candidates still wait on its former server, which \
-             keeps the pause: stop that server, and then repeat this command",
+            "if a voter's address has moved, candidates may still lead or wait on its former server, which this \
+             command does not reach: stop that server, and then repeat this command",
         ),
         PauseEvent::Waiting => {
             output::print_error(

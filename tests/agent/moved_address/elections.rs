@@ -166,7 +166,7 @@ fn resume_after_move_says_that_candidates_wait_on_old_server() {
             assert!(output.status.success(), "{output:?}");
             String::from_utf8(output.stderr).unwrap()
         };
-        let cause = "candidates still wait on its former server";
+        let cause = "candidates may still lead or wait on its former server";
         run(&["pause", "--for=1h"]);
         assert!(!run(&["resume"]).contains(cause));
 

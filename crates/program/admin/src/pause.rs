@@ -75,8 +75,8 @@ pub enum PauseEvent<'a> {
     Namespaces(&'a [String]),
     /// The election is held on the former server of a voter's address, where its holder does not see the pause.
     Reserved,
-    /// `resume` has seen no sign of the candidates. They may use the former server of a voter's address, which
-    /// keeps the pause.
+    /// `resume` has seen no sign of the candidates. They may use the former server of a voter's address, where
+    /// they lead unseen, or still have the pause.
     MayRemainOnFormerServer,
     /// A leader is still running after a few seconds.
     Waiting,
