@@ -98,7 +98,7 @@ fn voter_is_not_renamed_before_longest_lease_expires() {
         sim.set_links(1, [2], Link::Cut);
         sim.participants[1].addresses = CROSSED.into();
         sim.start(1);
-        sim.advance_until(6 * TTL, |sim| sim.voters[0].held() == 0);
+        sim.advance_until(6 * TTL, |sim| sim.voters[0].held() == 0 || sim.leads(1));
         sim.leads(0)
     });
 }
