@@ -15,7 +15,7 @@ impl Simulation {
         self.cuts.iter_mut().flatten().for_each(|cut| *cut = [0; 2]);
 
         self.heal_servers();
-        self.notice_failover_by_hand();
+        self.notice_failover();
         if self.change.is_some() {
             return self.heal_change();
         }

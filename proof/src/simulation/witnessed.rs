@@ -163,10 +163,8 @@ impl Simulation {
     }
 
     /// Lets the operator's poll find the memory lost, as its witnesses name the newest server.
-    pub(super) fn notice_failover_by_hand(&mut self) {
-        let Some(pair) = self.pair.as_mut().filter(|pair| pair.rules == WitnessRules::FailoverByHand) else {
-            return;
-        };
+    pub(super) fn notice_failover(&mut self) {
+        let Some(pair) = &mut self.pair else { return };
         let newest = pair.learnt_ns.len() - 1;
         if std::mem::replace(&mut pair.stored[newest % 2], newest) < newest {
             outdate(&mut self.servers[0]);
