@@ -44,7 +44,9 @@ fn server_fault_outcomes_match_trust_mode_table() {
                     assert!(broken.is_empty(), "{what}");
                 } else {
                     assert_eq!(cell(row, trust), "**two may lead**", "{what}");
-                    assert!(batch.broken(Invariant::Exclusion) > 0, "{what}");
+                    // If only the memory is evicted, the stale lease key still protects its holder.
+                    let keeps_keys = fault == FaultKind::RecordLost;
+                    assert_eq!(batch.broken(Invariant::Exclusion) == 0, keeps_keys, "{what}");
                     assert_eq!(batch.broken(Invariant::Resource), 0, "{what}");
                 }
             }
