@@ -1257,7 +1257,7 @@ namespace, kubernetes_namespace, k8s_namespace_name
 {{- define "quorate-sidecar.essentialSeries" -}}
 - action: drop
   sourceLabels: [__name__]
-  regex: quorate_(voter_(request|errors|joining|foreign|sentinels)|gate_(writes|failures)|failover|loop|admission|worker|renewals).*
+  regex: quorate_(voter_(address|request|errors|joining|foreign|sentinels)|gate_(writes|failures)|failover|loop|admission|worker|renewals).*
 - action: drop
   sourceLabels: [__name__, le]
   regex: quorate_(lease_(wait|failures|hold_seconds_bucket).*|renew_headroom_ratio_bucket;(0\.[^3].*|0\.35|1.*))

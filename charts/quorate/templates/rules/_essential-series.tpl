@@ -2,7 +2,7 @@
 {{- define "quorate.essentialSeries" -}}
 - action: drop
   sourceLabels: [__name__]
-  regex: quorate_(voter_(request|errors|joining|foreign|sentinels)|gate_(writes|failures)|failover|loop|admission|worker|renewals).*
+  regex: quorate_(voter_(address|request|errors|joining|foreign|sentinels)|gate_(writes|failures)|failover|loop|admission|worker|renewals).*
 - action: drop
   sourceLabels: [__name__, le]
   regex: quorate_(lease_(wait|failures|hold_seconds_bucket).*|renew_headroom_ratio_bucket;(0\.[^3].*|0\.35|1.*))
