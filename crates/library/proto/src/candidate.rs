@@ -198,6 +198,12 @@ impl Candidate {
         floor::is_about_to_reset(&self.voters)
     }
 
+    /// The voters that attempts do not count, because the others know of a newer server (protocol.md §14, rule W3).
+    #[must_use]
+    pub fn avoided_voters(&self) -> VoterSet {
+        supersession::avoided(&self.voters)
+    }
+
     /// Whether a notification has reported a release that no poll has shown yet.
     #[must_use]
     pub fn has_notified_release(&self) -> bool {

@@ -94,7 +94,7 @@ impl PendingRelease {
     ///
     /// Only voters that `granted` this ballot count. A process may exit as soon as its term is published as
     /// released, and its remaining releases may then be lost. So a voter that did not grant this ballot may
-    /// still be held by an earlier process that exited in this way.
+    /// still be held by an earlier process that exited in this way. A superseded voter elects no successor.
     pub(super) fn record_response(
         &mut self,
         CompletedRequest { sent, reply }: &CompletedRequest,
@@ -107,7 +107,8 @@ impl PendingRelease {
         {
             self.acknowledged_by.insert(sent.voter);
         }
-        let has_quorum = core.list().for_leases().is_quorum(self.acknowledged_by.intersection(granted));
+        let free = self.acknowledged_by.intersection(granted).without(core.avoided_voters());
+        let has_quorum = core.list().for_leases().is_quorum(free);
         (has_quorum && !std::mem::replace(&mut self.is_released, true)).then_some(self.term)
     }
 

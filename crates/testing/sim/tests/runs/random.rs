@@ -76,6 +76,12 @@ fn sidecar_that_is_killed_during_its_last_promise_need_not_release() {
 }
 
 #[test]
+fn job_does_not_exit_once_superseded_voter_and_one_other_have_its_release() {
+    simulate(&["run", "17994400002742", "1"]);
+    simulate(&["run", "17994400002636", "1"]);
+}
+
+#[test]
 #[ignore = "tier 3"]
 fn waiters_may_race_after_kill_of_process_whose_grant_is_under_way() {
     simulate(&["run", "17994300000182", "1"]);
