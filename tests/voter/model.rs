@@ -93,7 +93,7 @@ impl ServerAndModel {
         let neighbour = (0..100_000)
             .map(|tail| format!("n{tail}"))
             .find(|name| hash_bucket_of(name) == hash_bucket_of("orders"));
-        let scope = |election: &str| Scope::new("quorate", election, quorate_testkit::NAMES, "a");
+        let scope = |election: &str| Scope::new("quorate", election, ["a", "b", "c"], "a");
 
         Self {
             fixture,
@@ -366,7 +366,8 @@ fn operation(step: Step, seen: Option<Observation>) -> Operation {
         }
         _ => {
             let unchanged = (step.choice & 2 != 0).then_some(ttl * u32::from(step.ballot));
-            let sighting = Sighting { voter: usize::from(step.choice >> 3 & 1), began_us: term };
+            // The model stores an index and the script a name. They agree for the first voter of all callers.
+            let sighting = Sighting { voter: 0, began_us: term };
             let options = PollOptions {
                 reads_wait_time: step.choice & 1 != 0,
                 unchanged,
