@@ -1,6 +1,7 @@
 """The documented behaviour of redlock-py, tested against both redlock-py and `quorate.compat`."""
 
 import inspect
+import signal
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -49,6 +50,23 @@ def test_held_lock_returns_false_until_unlocked(module: ModuleType, servers: Ser
     first.unlock(lock)
     assert first.lock("taken", 60_000) is False
     second.unlock(again)
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_free_lock_is_granted_after_stall(module: ModuleType, count: int, new_servers: Callable[..., Servers]) -> None:
+    servers = new_servers(count)
+    majority = servers[count // 2 :]
+    settings = [{"host": "127.0.0.1", "port": server.port, "socket_timeout": None} for server in servers]
+    manager = module.Redlock(settings, retry_count=1, retry_delay=2)
+    for server in majority:
+        server.process.send_signal(signal.SIGSTOP)
+    with ThreadPoolExecutor() as threads:
+        lock = threads.submit(manager.lock, "stalled", 20_000)
+        # The stall outlasts the retries.
+        time.sleep(4)
+        for server in majority:
+            server.process.send_signal(signal.SIGCONT)
+        assert lock.result()
 
 
 def test_lock_expires_after_ttl(module: ModuleType, one_server: Servers) -> None:

@@ -1,5 +1,6 @@
 """The rows of docs/libraries/migrating.md about redlock-py: what `quorate.compat` does differently."""
 
+import signal
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -116,6 +117,22 @@ def test_lock_works_with_two_of_three_servers(new_servers: Callable[..., Servers
     assert quorate.compat.Redlock(connections(servers)).lock("two of three", 60_000)
 
 
+@covers_rows("a majority of the servers is down or does not respond")
+@pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["down", "silent"])
+@pytest.mark.parametrize("count", [1, 3])
+def test_missing_majority_raises(count: int, fault: signal.Signals, new_servers: Callable[..., Servers]) -> None:
+    servers = new_servers(count)
+    for server in servers[count // 2 :]:
+        server.process.send_signal(fault)
+    urls = [f"{server.url}?socket_timeout=0.1" for server in servers]
+    assert redlock.Redlock(urls, retry_count=1).lock("no majority", 2000) is False
+    begun = time.monotonic()
+    with pytest.raises(quorate.compat.MultipleRedlockException) as refused:
+        quorate.compat.Redlock(connections(servers)).lock("no majority", 2000)
+    assert isinstance(refused.value, quorate.VotersMissingError)
+    assert time.monotonic() - begun >= 3
+
+
 @covers_rows("servers that other programs use with `quorate.Voters`")
 def test_custom_voter_names_require_voters_object(
     new_servers: Callable[..., Servers],
@@ -137,8 +154,10 @@ def test_inconsistent_addresses_raise_other_voters_error(three_servers: Servers)
     assert redlock.Redlock(others).lock("addresses of others", 60_000)
     assert quorate.compat.Redlock(urls).lock("addresses", 60_000)
     # Servers are named in the order of their addresses.
+    begun = time.monotonic()
     with pytest.raises(quorate.OtherVotersError, match="another configuration"):
         quorate.compat.Redlock(others).lock("addresses of others", 60_000)
+    assert time.monotonic() - begun < 60, "it does not wait as for missing servers"
 
 
 @covers_rows("unlock in a child of a fork")

@@ -7,21 +7,21 @@ docs/libraries/migrating.md lists the differences.
 import os
 import re
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from typing import Literal, NamedTuple
 from urllib.parse import unquote
 
 from . import _native
 from ._clients import url_of
 from ._voters import Voters
-from ._waiting import LOGGER, block_on
+from ._waiting import block_on
 from .errors import (
     NotAcquiredError,
     OtherVotersError,
-    OverloadedError,
     QuorateError,
     SettingError,
+    TakenError,
     VotersMissingError,
-    VotersStartedError,
 )
 
 __all__ = ["CannotObtainLock", "Lock", "MultipleRedlockException", "Redlock"]
@@ -96,8 +96,11 @@ class Redlock:
         """Acquire the lock on `resource` for `ttl` milliseconds.
 
         Returns:
-            The lock, or False if it stays held for as long as redlock-py would retry.
-            Also False, with a logged warning, if too few voters respond.
+            The lock, or False if somebody else holds it for as long as redlock-py would retry.
+
+        Raises:
+            NotAcquiredError: No holder was seen, but the lock was not granted within 1.5 times
+                `ttl`. The subclass gives the cause, such as `VotersMissingError`.
         """
         if not isinstance(ttl, int):
             raise ValueError(f"ttl {ttl} is not an integer: give milliseconds")
@@ -106,14 +109,7 @@ class Redlock:
         name = unquote(shared.group(1)) if shared else text
         try:
             lease = self._acquire(name, ttl / 1000)
-        except VotersStartedError, OverloadedError:
-            # Returning False would imply that another process does the work.
-            raise
-        except NotAcquiredError as error:
-            if isinstance(error, VotersMissingError):
-                if any(_OTHER_VOTERS in cause for cause in error.missing.values()):
-                    raise OtherVotersError(str(error)) from None
-                LOGGER.warning("%s", error)
+        except TakenError:
             return False
         for key, former in list(self._leases.items()):
             if not former.is_unreleased():
@@ -127,16 +123,19 @@ class Redlock:
 
     def _acquire(self, name: str, ttl: float) -> _native.Lease:
         def attempt(wait: float, only_if_free: bool) -> _native.Lease:
-            return block_on(self._voters.lock(name, wait=wait, only_if_free=only_if_free, ttl=ttl)._start_acquire())
+            lock = self._voters.lock(name, wait=wait, only_if_free=only_if_free, ttl=ttl)
+            try:
+                return block_on(lock._start_acquire())
+            except VotersMissingError as error:
+                if any(_OTHER_VOTERS in cause for cause in error.missing.values()):
+                    raise OtherVotersError(str(error)) from None
+                raise
 
-        try:
+        with suppress(NotAcquiredError):
             return attempt(self.retry_count * self.retry_delay, False)
-        except VotersMissingError:
-            raise
-        except NotAcquiredError:
-            # If there is no live holder, the last one exited without unlocking, or the servers are new. Either resolves
-            # after about one TTL.
-            return attempt(1.5 * ttl, True)
+        # This attempt ends as soon as it sees a live holder. Otherwise it waits for servers that do not respond, for
+        # new servers, or for the lease of a holder that exited without unlocking. The last two take about one TTL.
+        return attempt(1.5 * ttl, True)
 
     def unlock(self, lock: Lock) -> None:
         """Release the lock. Do nothing if it has already expired or been released.
