@@ -38,8 +38,8 @@ SCENARIOS: dict[str, dict[str, float]] = {
     "a wait as long as the ttl": {"wait": 10, "ttl": 10},
     "many processes at once": {"wait": 0},
 }
-#: Errors that a busy machine can cause. They are inconclusive, so the attempt is repeated.
-TIMED_OUT = ("UndecidedError", "VotersMissingError")
+#: In seconds. A single try gives the servers a fifth of its TTL to respond, which must suffice on a busy machine.
+TTL = 20
 
 Run = Callable[..., Program]
 
@@ -56,13 +56,8 @@ def outcome(program: Program) -> dict[str, Any]:
     return {**json.loads(line), "log": log}
 
 
-def try_once(run_python: Run, servers: Servers, name: str, ttl: float) -> dict[str, Any]:
-    def decided() -> dict[str, Any] | None:
-        tried = outcome(start(run_python, servers, name, wait=0, ttl=ttl))
-        return None if tried["error"] in TIMED_OUT else tried
-
-    tried: dict[str, Any] = eventually("a try is decided", decided)
-    return tried
+def try_once(run_python: Run, servers: Servers, name: str) -> dict[str, Any]:
+    return outcome(start(run_python, servers, name, wait=0, ttl=TTL))
 
 
 def crash(holder: Program) -> None:
@@ -86,20 +81,20 @@ def test_first_lock_on_unused_server_is_immediate(
 
 
 def test_crashed_local_holder_is_replaced_after_ttl(three_servers: Servers, run_python: Run) -> None:
-    crash(start(run_python, three_servers, "crashed here", 60, ttl=3))
-    time.sleep(3)
-    assert try_once(run_python, three_servers, "crashed here", 3) == {"error": None, "log": ""}
+    crash(start(run_python, three_servers, "crashed here", 60, ttl=TTL))
+    time.sleep(TTL)
+    assert try_once(run_python, three_servers, "crashed here") == {"error": None, "log": ""}
 
 
 def test_crashed_remote_holder_gives_accurate_retry_in(three_servers: Servers, run_python: Run) -> None:
-    crash(start(run_python, three_servers, "crashed elsewhere", 60, JOB_ON_OTHER_HOST, ttl=3))
-    time.sleep(3.3)
-    first = try_once(run_python, three_servers, "crashed elsewhere", 3)
+    crash(start(run_python, three_servers, "crashed elsewhere", 60, JOB_ON_OTHER_HOST, ttl=TTL))
+    time.sleep(TTL + 0.3)
+    first = try_once(run_python, three_servers, "crashed elsewhere")
     assert (first["error"], first["holder"], first["log"]) == ("TakenError", "job", "")
-    assert first["renewed_ago"] >= 3 and 1.5 < first["retry_in"] < 3.1
+    assert first["renewed_ago"] >= TTL and TTL / 2 < first["retry_in"] < TTL + 0.3
     assert "last renewed" in first["text"] and "a retry can succeed in" in first["text"]
     time.sleep(first["retry_in"] + 0.3)
-    assert try_once(run_python, three_servers, "crashed elsewhere", 3)["error"] is None
+    assert try_once(run_python, three_servers, "crashed elsewhere")["error"] is None
 
 
 def test_forced_wait_is_logged_once_by_default(new_servers: Callable[..., Servers], run_python: Run) -> None:
@@ -127,13 +122,13 @@ def test_ttl_mismatch_is_logged(new_servers: Callable[..., Servers], run_python:
     servers = new_servers(1)
     holder = start(run_python, servers, "apart", 60, ttl=2)
     assert json.loads(holder.read_line()) == {"error": None}
-    waiting = start(run_python, servers, "apart", ttl=20)
+    waiting = start(run_python, servers, "apart", ttl=TTL)
     assert waiting.stderr is not None
     assert "more than a factor of two" in waiting.stderr.readline()
     waiting.kill()
     holder.kill()
     time.sleep(2.2)
-    tried = try_once(run_python, servers, "apart", 20)
+    tried = try_once(run_python, servers, "apart")
     assert tried["error"] is None and "use one ttl for this name" in tried["log"]
 
 
