@@ -68,7 +68,11 @@ impl Balancer {
     ) -> Vec<BalanceAction> {
         if self.members != *members {
             self.members.clone_from(members);
-            self.elections.fill(TrackedElection::default());
+            // An election stays free however often it is reassigned. A new member cannot take the lease of a
+            // crashed leader for a TTL, and the next new member would begin that wait again.
+            for tracked in &mut self.elections {
+                *tracked = TrackedElection { free_since: tracked.free_since, ..TrackedElection::default() };
+            }
         }
         let leader =
             |seen: &ObservedLeader| if let ObservedLeader::Led(member) = seen { Some(*member) } else { None };

@@ -330,3 +330,14 @@ fn handovers_to_member_that_never_campaigns_back_off() {
         simulation.leaders.len()
     );
 }
+
+#[test]
+fn free_election_is_adopted_although_members_keep_changing() {
+    let grace_period = Duration::from_secs(10);
+    let mut balancer = Balancer::new(1);
+    let actions = [(0, 1), (6, 2), (10, 3)].map(|(second, newcomer)| {
+        let members = Members::from([(newcomer, 1), (9, 1)]);
+        balancer.decide(Duration::from_secs(second), grace_period, 9, &members, &[ObservedLeader::Free])[0]
+    });
+    assert_eq!(actions, [BalanceAction::Watch, BalanceAction::Watch, BalanceAction::Campaign]);
+}
