@@ -163,7 +163,8 @@ fn should_give_up(
     // that leader may have crashed.
     let may_recover = view.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
     // There is no wait estimate before an empty server has its floor, and the holder of a reservation follows only then.
-    let is_reserved = view.is_reserved(now.at) && view.wait().is_some();
+    // A voter that has yet to respond may show the holder itself.
+    let is_reserved = view.is_reserved(now.at) && view.wait().is_some() && has_polled_voters;
     // Also require a known holder, because the lease shows as taken a moment before its holder is known.
     let is_taken = view.is_taken()
         && (view.leader(now.at).is_some_and(|leader| {
