@@ -235,6 +235,7 @@ impl Scenario {
             if self.kills_containers {
                 tokio::spawn(container_kills::inject_faults(Arc::clone(world)));
             }
+            let following = self.address_move.map_or(Duration::ZERO, Move::extra_time);
             if let Workload::Rollouts(strategy) = self.workload {
                 let disturbing = async {
                     sleep(FAULT_PERIOD.start).await;
@@ -244,7 +245,7 @@ impl Scenario {
                 if !self.kills_containers && world.rng().bool() {
                     deployment.turn_crash_release_off();
                 }
-                tokio::join!(disturbing, releases::release(world, deployment));
+                tokio::join!(disturbing, releases::release(world, deployment, following));
                 return;
             }
             if self.workload == Workload::Cron {
@@ -284,7 +285,6 @@ impl Scenario {
             }
 
             let end = if self.workload == Workload::Set { SET_RUN_DURATION } else { RUN_DURATION };
-            let following = self.address_move.map_or(Duration::ZERO, Move::extra_time);
             sleep_until(time::instant(world.scaled(end) + following)).await;
         })
     }

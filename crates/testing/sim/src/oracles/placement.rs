@@ -128,8 +128,16 @@ pub(super) fn switchovers(history: &History, verdict: &mut Verdict) {
             continue;
         };
         let has_ended = health::has_kill_or_shutdown(history, &switchover.span, |_| true);
-        let excuse =
-            Health::of_all(history).excuse(&switchover.span).or(first_excuse! { ProcessEnded if has_ended });
+        // A target that starts after the leader's crash has to watch the lease for longer than the others.
+        let leader = history.tenures_of(NAME).find(|tenure| tenure.term == term);
+        let crash =
+            leader.and_then(|leader| history.exits.get(&leader.process)).filter(|exit| exit.is_killed);
+        let is_target_late = crash.is_some_and(|crash| {
+            !history.waiters(NAME, &(crash.at..next.span.start)).any(|wait| wait.host == to_host)
+        });
+        let excuse = Health::of_all(history)
+            .excuse(&switchover.span)
+            .or(first_excuse! { ProcessEnded if has_ended || is_target_late });
         verdict.judge(Oracle::Switchover, excuse, next.host == to_host, || {
             format!("{switchover:?} led to {next:?}")
         });

@@ -24,8 +24,8 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(25);
 /// a good one.
 const MAX_RUN_DURATION: Duration = Duration::from_secs(400);
 
-/// Returns when the last release has settled, or should have.
-pub(super) async fn release(world: &World, mut deployment: Deployment) {
+/// Returns when the last release has settled, or should have. Faults may last `extra_time` longer than usual.
+pub(super) async fn release(world: &World, mut deployment: Deployment, extra_time: Duration) {
     let mut rng = world.rng();
     deployment.roll_out(GOOD);
     deployment.run(INSTALL_TIME).await;
@@ -38,7 +38,7 @@ pub(super) async fn release(world: &World, mut deployment: Deployment) {
         deployment.run(random_duration_ms(&mut rng, 8000..120_000)).await;
     }
     while time::now() < RUN_DURATION
-        || time::now() < MAX_RUN_DURATION && !world.history().is_rollout_settled()
+        || time::now() < MAX_RUN_DURATION + extra_time && !world.history().is_rollout_settled()
     {
         deployment.retry();
         deployment.run(STATUS_INTERVAL).await;

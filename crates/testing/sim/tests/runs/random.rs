@@ -94,6 +94,36 @@ fn rival_on_former_server_may_end_lease_on_fully_trusted_copy() {
 }
 
 #[test]
+fn job_hears_all_voters_before_it_blames_a_reservation() {
+    simulate(&["run", "17994500005421", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
+fn new_members_of_set_do_not_keep_name_of_crashed_leader_free() {
+    simulate(&["run", "17994500005743", "1"]);
+}
+
+/// The task that writes the last release is late until the instant of the exit.
+#[test]
+#[ignore = "tier 3"]
+fn job_may_exit_before_its_release_to_spare_voter_is_written() {
+    simulate(&["run", "17994500005646", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
+fn switchover_may_miss_target_that_starts_after_crash_of_leader() {
+    simulate(&["run", "17994500005829", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
+fn rollout_gets_time_to_settle_after_kills_during_very_late_move() {
+    simulate(&["run", "17994500006445", "1"]);
+}
+
+#[test]
 #[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
