@@ -126,11 +126,13 @@ def test_missing_majority_raises(count: int, fault: signal.Signals, new_servers:
         server.process.send_signal(fault)
     urls = [f"{server.url}?socket_timeout=0.1" for server in servers]
     assert redlock.Redlock(urls, retry_count=1).lock("no majority", 2000) is False
+    is_down = fault == signal.SIGKILL
     begun = time.monotonic()
     with pytest.raises(quorate.compat.MultipleRedlockException) as refused:
-        quorate.compat.Redlock(connections(servers)).lock("no majority", 2000)
+        quorate.compat.Redlock(connections(servers)).lock("no majority", 60_000 if is_down else 2000)
     assert isinstance(refused.value, quorate.VotersMissingError)
-    assert time.monotonic() - begun >= 3
+    waited = time.monotonic() - begun
+    assert waited < 60 if is_down else waited >= 3
 
 
 @covers_rows("servers that other programs use with `quorate.Voters`")

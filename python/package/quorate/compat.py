@@ -7,7 +7,6 @@ docs/libraries/migrating.md lists the differences.
 import os
 import re
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from typing import Literal, NamedTuple
 from urllib.parse import unquote
 
@@ -34,6 +33,8 @@ _LEASE_KEY = re.compile(r"quorate:\{([^{}]+)\}:lease")
 _VOTER_NAMES = "abcdefghi"
 #: Part of a voter's error message if other programs know that server by another name.
 _OTHER_VOTERS = "its data belongs to another configuration"
+#: Matches a voter's error message if the server is down or refuses the login. redlock-py does not wait for that.
+_REFUSAL = re.compile(r"nothing listens at the address|\((NOAUTH|WRONGPASS)\)")
 #: Matches URL options that would disable certificate verification.
 _INSECURE_TLS_OPTIONS = re.compile(r"(?<=[?&])ssl_(cert_reqs=none|check_hostname=false)(&|$)", re.IGNORECASE)
 #: Matches everything in a URL except its address and path.
@@ -99,8 +100,8 @@ class Redlock:
             The lock, or False if somebody else holds it for as long as redlock-py would retry.
 
         Raises:
-            NotAcquiredError: No holder was seen, but the lock was not granted within 1.5 times
-                `ttl`. The subclass gives the cause, such as `VotersMissingError`.
+            NotAcquiredError: No holder was seen, but the servers are down, or have not granted
+                the lock within 1.5 times `ttl`. The subclass gives the cause, such as `VotersMissingError`.
         """
         if not isinstance(ttl, int):
             raise ValueError(f"ttl {ttl} is not an integer: give milliseconds")
@@ -111,6 +112,10 @@ class Redlock:
             lease = self._acquire(name, ttl / 1000)
         except TakenError:
             return False
+        except VotersMissingError as error:
+            if _has_other_voters(error):
+                raise OtherVotersError(str(error)) from None
+            raise
         for key, former in list(self._leases.items()):
             if not former.is_unreleased():
                 self._leases.pop(key, None)
@@ -123,16 +128,15 @@ class Redlock:
 
     def _acquire(self, name: str, ttl: float) -> _native.Lease:
         def attempt(wait: float, only_if_free: bool) -> _native.Lease:
-            lock = self._voters.lock(name, wait=wait, only_if_free=only_if_free, ttl=ttl)
-            try:
-                return block_on(lock._start_acquire())
-            except VotersMissingError as error:
-                if any(_OTHER_VOTERS in cause for cause in error.missing.values()):
-                    raise OtherVotersError(str(error)) from None
-                raise
+            return block_on(self._voters.lock(name, wait=wait, only_if_free=only_if_free, ttl=ttl)._start_acquire())
 
-        with suppress(NotAcquiredError):
+        try:
             return attempt(self.retry_count * self.retry_delay, False)
+        except VotersMissingError as error:
+            if all(map(_REFUSAL.search, error.missing.values())) or _has_other_voters(error):
+                raise
+        except NotAcquiredError:
+            pass
         # This attempt ends as soon as it sees a live holder. Otherwise it waits for servers that do not respond, for
         # new servers, or for the lease of a holder that exited without unlocking. The last two take about one TTL.
         return attempt(1.5 * ttl, True)
@@ -166,3 +170,7 @@ def _voters(connections: object) -> Voters:
     if len(urls) > len(_VOTER_NAMES):
         raise SettingError(f"{len(urls)} servers are too many: give 1, 3, 5, 7 or 9")
     return Voters(dict(zip(_VOTER_NAMES, urls)))
+
+
+def _has_other_voters(error: VotersMissingError) -> bool:
+    return any(_OTHER_VOTERS in cause for cause in error.missing.values())
