@@ -65,9 +65,13 @@ pub fn dump(server: &LocalServer) -> Keys {
                 lines.as_chunks::<2>().0.iter().map(|pair| (pair[0].to_owned(), portable(pair[1]))).collect(),
             )
         }
+        "none" => Stored::Text(String::new()),
         other => panic!("{key} is a {other}"),
     };
-    server.command(&["KEYS", "*"]).unwrap().lines().map(|key| (key.to_owned(), read(key))).collect()
+    let keys = server.command(&["KEYS", "*"]).unwrap();
+    // A key may expire while it is read.
+    let exists = |(key, _): &(String, Stored)| server.command(&["EXISTS", key]).unwrap() == "1";
+    keys.lines().map(|key| (key.to_owned(), read(key))).filter(exists).collect()
 }
 
 pub fn restore(server: &LocalServer, keys: &Keys) {
