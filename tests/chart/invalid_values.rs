@@ -1,6 +1,10 @@
 //! Values that are refused: by a guard, with what to do, or by the schema, which names the value.
 
+use quorate_testkit::addresses::{PASSWORD_MARK, with_passwords};
+use serde_json::json;
+
 use super::harness::{BUNDLED_VOTERS, HELMS, chart, template};
+use super::sidecar::ParentChart;
 
 /// Values besides [`BUNDLED_VOTERS`], and words that the message must have.
 const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
@@ -97,7 +101,7 @@ const WITH_OWN_VOTERS: &[(&[&str], &[&str])] = &[
         &["voters[0].name=a", "voters[0].url=redis://a?socket_timeout=5", "allowSingleVoter=true"],
         &["the chart does not accept", "all options but db"],
     ),
-    (&["voters[0].name=a", "voters[0].url=http://a", "allowSingleVoter=true"], &["url"]),
+    (&["voters[0].name=a", "voters[0].url=http://a", "allowSingleVoter=true"], &["URL of voter a"]),
     (
         &["voters[0].name=a", "voters[0].url=redis://a", "voters[0].password=x", "allowSingleVoter=true"],
         &["password"],
@@ -125,6 +129,28 @@ fn invalid_values_are_rejected_with_explanation() {
                 assert!(reported.contains(word), "{helm} {values:?} lacks {word:?}: {reported}");
             }
             assert!(!reported.contains("sesame"), "{reported}");
+        }
+    }
+}
+
+#[test]
+fn refusal_of_address_does_not_show_its_password() {
+    let parents = HELMS.map(ParentChart::new);
+    // Each Helm gets each spelling.
+    for (index, address) in with_passwords(2).iter().enumerate() {
+        let turn = (index + index / with_passwords(1).len()) % HELMS.len();
+        let voters = json!([{"name": "a", "url": address}]);
+        let of_chart = ["--set=allowSingleVoter=true", &format!("--set-json=voters={voters}")];
+        let of_library =
+            ["--set=quorate.allowSingleVoter=true", &format!("--set-json=quorate.voters={voters}")];
+        for refusal in [
+            template(HELMS[turn], &chart(), &of_chart).unwrap_err(),
+            parents[turn].render_error(HELMS[turn], &of_library),
+        ] {
+            assert!(
+                refusal.contains("URL of voter a") && !refusal.contains(PASSWORD_MARK),
+                "{address}: {refusal}"
+            );
         }
     }
 }

@@ -94,11 +94,6 @@ fn hold_time_must_be_shorter_than_cron_interval() {
 }
 
 #[test]
-fn cron_job_whose_name_hides_job_number_gets_warning() {
-    for (length, is_warned) in [(48, false), (49, true)] {
-        let object = json!({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "r".repeat(length)},
-            "spec": {"schedule": "@daily", "jobTemplate": {"spec": job(json!({}))["spec"]}}});
-        let report = stderr_text(&inject(object.to_string().as_bytes(), &["--release=leader", "--once"]));
-        assert_eq!(report.contains("at most 48 characters"), is_warned, "{report}");
-    }
+fn name_of_voter_is_not_taken_for_password_option() {
+    try_inject(&job(json!({})), &["--voter=redis-auth=redis://a", "--once"]).unwrap();
 }

@@ -7,6 +7,7 @@ mod check;
 mod config;
 mod demo;
 mod documented;
+mod foreign_passwords;
 mod former_voters;
 mod inject;
 mod inject_advice;

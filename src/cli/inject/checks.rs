@@ -6,6 +6,7 @@ use clap::Parser;
 use quorate_config::keys::{self, CONFIG_FILE_VARIABLE, ELECTION, FORMER_VOTERS};
 use quorate_config::{Environment, Flags, NameRequirement, load_with};
 use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters};
+use quorate_redis::has_password_option;
 use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook};
 use rustix::fs::{MemfdFlags, memfd_create};
 
@@ -47,7 +48,7 @@ impl InjectArguments {
             && self.election.as_ref().is_some_and(|name| name.contains('{'))
         {
             "--traffic leader labels the one pod that leads, and with many elections every pod leads some: leave it out"
-        } else if voters.any(|voter| voter.contains('@') || has_password_in_query(voter)) {
+        } else if voters.any(|voter| voter.contains('@') || has_password_in_url(voter)) {
             "--voter has a login in its URL, which would be visible in the manifests: give --secret NAME, and \
              --options '--username USER'; for Sentinels --secret sentinel=NAME"
         } else if self.release.is_none() && settings.secrets.keys().any(|purpose| purpose.contains('-')) {
@@ -150,6 +151,7 @@ pub(super) fn validate_configuration(mut flags: Flags, settings: &Settings) -> R
         .map_err(|refused| refused.to_string())
 }
 
-fn has_password_in_query(url: &str) -> bool {
-    url.split(['?', '&']).skip(1).any(|option| option.trim_start_matches("sentinel_").starts_with("pass"))
+/// The voter's name does not count: it may be `redis-auth`.
+fn has_password_in_url(voter: &str) -> bool {
+    voter.split_once(':').is_some_and(|(_, url)| has_password_option(url))
 }

@@ -383,7 +383,7 @@ fn invalid_url_error_hides_password() {
         format!("redis://:{PASSWORD}%zz@host"),
     ] {
         ConfigFixture::file(&voters(&["redis://one", "redis://two", &url]))
-            .assert_refused_with(&["voters[2].url", "***"]);
+            .assert_refused_with(&["voters[2].url"]);
         let list = format!("a=redis://one,b=redis://two,c={url}");
         ConfigFixture::file("election: orders\n")
             .variable("QUORATE_VOTERS", &list)

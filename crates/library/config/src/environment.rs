@@ -14,8 +14,11 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 
+use quorate_redis::has_password_option;
+
 use super::keys::{self, CONFIG_FILE_VARIABLE, KEYS, VOTER_LISTS};
 use super::masking::{has_blanks, is_connection_string};
+use super::once::JOB_NAME_VARIABLE;
 use super::problem::{Origin, Problem, Problems};
 use super::service_flags;
 use super::values::Values;
@@ -158,7 +161,8 @@ pub fn split_voters(list: &str) -> Vec<String> {
 /// Whether a comma may have split a password in a list of voters. The error about the next entry would then
 /// reveal part of the password.
 fn may_split_password(list: &str) -> bool {
-    let has_password = |entry: &str| entry.split_once('?').is_some_and(|(_, query)| query.contains("pass"));
+    let has_password =
+        |entry: &str| entry.split_once('?').is_some_and(|(_, query)| has_password_option(query));
     // The URL of a socket may lack the two slashes.
     let is_url = |entry: &str| entry.contains("://") || entry.to_ascii_lowercase().contains("unix:/");
     let entries = split_voters(list);

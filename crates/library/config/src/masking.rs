@@ -2,14 +2,14 @@
 
 use std::borrow::Cow;
 
-use quorate_redis::MASK;
+use quorate_redis::{MASK, has_password_option};
 
 /// Masks credentials in the value of any key, because the value may be a misplaced URL. An `@` in an absolute
 /// path is not taken for credentials.
 #[must_use]
 pub fn masked(text: &str) -> Cow<'_, str> {
     let may_be_url = text.contains("://") || (text.contains('@') && !text.starts_with('/'));
-    if may_be_url || is_connection_string(text) || has_password_option(text) {
+    if may_be_url || has_password_option(text) || has_password_flag(text) {
         masked_url(text).into()
     } else {
         text.into()
@@ -46,6 +46,16 @@ pub fn masked_url(text: &str) -> String {
         masked.push('@');
     }
 
+    // After a server, only the number of a database is certainly no secret.
+    let has_named_path = scheme.is_some_and(|scheme| scheme.contains("unix") || scheme.contains("sentinel"));
+    if let Some((address, path)) = rest.split(['?', '&']).next().and_then(|start| start.split_once('/'))
+        && !has_named_path
+        && !is_digits(path)
+    {
+        masked.extend([address, "/", MASK]);
+        return masked;
+    }
+
     // An `&` in place of the `?` is a common slip.
     match rest.split_once(['?', '&']) {
         // A query with only a database number holds no secret, and is worth showing.
@@ -57,9 +67,9 @@ pub fn masked_url(text: &str) -> String {
     masked
 }
 
-/// Whether `text` has a password in the syntax of StackExchange.Redis: `host:6380,password=…,ssl=True`.
+/// Whether `text` has a password outside of a query, as in `host:6380,password=…,ssl=True`.
 pub(super) fn is_connection_string(text: &str) -> bool {
-    text.split('?').next().unwrap_or_default().to_ascii_lowercase().contains("password=")
+    has_password_option(text.split('?').next().unwrap_or_default())
 }
 
 /// Whether `text` has several words. Any of them may be a password, as in `redis-cli -h HOST -a PASSWORD`.
@@ -68,7 +78,7 @@ pub(super) fn has_blanks(text: &str) -> bool {
 }
 
 /// Whether `text` has several words, and one is an option by which `redis-cli` takes a password.
-fn has_password_option(text: &str) -> bool {
+fn has_password_flag(text: &str) -> bool {
     has_blanks(text) && text.split_whitespace().any(|word| ["-a", "--pass"].contains(&word))
 }
 

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use quorate_redis::{check_voter, has_password_option};
 use quorate_validation::SINGLE_VOTER_NAME;
 
 use super::masking::has_blanks;
@@ -90,10 +91,17 @@ impl RawVoter {
     /// Parses a voter from `name=url`, or from a URL alone.
     pub(crate) fn from_pair(pair: &str, origin: &Origin) -> Self {
         let entry = |value: &str| SourcedValue { value: value.trim().to_owned(), origin: origin.clone() };
-        // A name contains no "://", comma or blank. So the `=` in `redis://host?a=b`, in `host,password=…`
-        // or in the password of a pasted command does not end a name.
+        // Any other `=` may be part of an address in another client's syntax, as in `host?auth=…`. Messages
+        // would show the two halves of that.
+        let is_name = |name: &str, url: &str| {
+            if url.contains("://") || url.starts_with("unix:/") {
+                !name.contains([':', ',', '?', '@']) && !has_blanks(name)
+            } else {
+                check_voter(name.trim()).is_ok() && !has_password_option(&format!("{name}="))
+            }
+        };
         let entries = match pair.split_once('=') {
-            Some((name, url)) if !name.contains("://") && !name.contains(',') && !has_blanks(name) => {
+            Some((name, url)) if is_name(name, url) => {
                 SourcedValues::from([("name", entry(name)), ("url", entry(url))])
             }
             _ => SourcedValues::from([("url", entry(pair))]),

@@ -221,7 +221,8 @@ fn url(raw: &RawVoter, label: &str) -> Result<(Endpoint, Credentials), Problem> 
             }
             _ => Problem::new(key, rule, remedy),
         };
-        problem.with_value(&masked_url(&entry.value)).at(&entry.origin)
+        // An invalid address is not shown, because any part of it may be a password.
+        problem.at(&entry.origin)
     })
 }
 

@@ -5,6 +5,21 @@ use std::fmt;
 /// What is shown in place of a secret.
 pub const MASK: &str = "***";
 
+/// The endings of the names under which other clients take a password, as in `auth=…` or `"password": …`.
+const PASSWORD_OPTIONS: [&str; 7] = ["password", "passwd", "pass", "pwd", "auth", "secret", "token"];
+
+/// Whether `text` sets an option that holds a password in the syntax of some client.
+#[must_use]
+pub fn has_password_option(text: &str) -> bool {
+    let text = text.to_ascii_lowercase();
+    text.match_indices(['=', ':']).any(|(end, sign)| {
+        let before = &text[..end];
+        let name = before.trim_end_matches([' ', '"', '\'', ']']);
+        // A host may be called `auth`.
+        (sign == "=" || name != before) && PASSWORD_OPTIONS.iter().any(|option| name.ends_with(option))
+    })
+}
+
 /// A password. It displays as [`MASK`], and cannot be serialised.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(String);

@@ -15,7 +15,7 @@ use url::{Host, ParseError, Url};
 
 use self::query::{Options, merge_option};
 use super::naming::InvalidText;
-use super::secret::{MASK, Secret};
+use super::secret::{MASK, Secret, has_password_option};
 use super::settings::{Address, Credentials, Endpoint, PasswordSource, TlsSettings};
 
 const DEFAULT_PORT: u16 = 6379;
@@ -254,12 +254,20 @@ fn socket(url: &Url) -> Result<Address, InvalidText> {
     if url.host_str().is_some_and(|host| host != SOCKET_HOST) {
         return invalid_url("must have no host after unix://", remedy);
     }
-    match percent_decode_non_empty(url.path())? {
+    match percent_decode_non_empty(path(url)?)? {
         Some(path) if path.len() <= SOCKET_PATH_LIMIT_BYTES && path.len() > 1 => {
             Ok(Address::Unix { path: PathBuf::from(path) })
         }
         _ => invalid_url(&format!("must have a path of 2 to {SOCKET_PATH_LIMIT_BYTES} bytes"), remedy),
     }
+}
+
+/// The path of a socket or the name of a primary, which messages show.
+fn path(url: &Url) -> Result<&str, InvalidText> {
+    if has_password_option(url.path()) {
+        return invalid_url("has a password in its path", "write a `?` before the first option");
+    }
+    Ok(url.path())
 }
 
 fn database(text: &str) -> Result<u32, InvalidText> {

@@ -11,6 +11,7 @@
 )]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
+pub mod addresses;
 pub mod candidate;
 mod cluster;
 pub mod doctest;

@@ -4,6 +4,7 @@
 //! If a part might belong to a password, the advice shows a placeholder in capitals instead.
 
 use crate::naming::InvalidText;
+use crate::secret::has_password_option;
 
 /// The longest invalid address for which a corrected URL is suggested. Enough for nine host names of maximum
 /// length.
@@ -119,9 +120,9 @@ impl<'a> LikelyAddress<'a> {
     /// Parses the part of a URL after the scheme.
     fn read(&mut self, url: &'a str) {
         let rest = match url.rsplit_once('@') {
-            // The `@` may be inside a password in the query. Stop parsing, because the rest could be part of
+            // The `@` may be inside a password in an option. Stop parsing, because the rest could be part of
             // that password.
-            Some((before, _)) if before.contains('?') => {
+            Some((before, _)) if before.contains('?') || has_password_option(before) => {
                 self.has_password = true;
                 return;
             }

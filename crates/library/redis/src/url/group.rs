@@ -8,7 +8,7 @@ use url::Url;
 
 use super::query::{Options, is_on, merge_option};
 use super::{
-    DEFAULT_PORT, bracket_if_ipv6, credentials, database, invalid_url, literal_password, network,
+    DEFAULT_PORT, bracket_if_ipv6, credentials, database, invalid_url, literal_password, network, path,
     percent_decode_non_empty,
 };
 use crate::naming::InvalidText;
@@ -61,16 +61,9 @@ fn read(text: &str, are_sentinels: bool, is_tls: bool) -> Result<(Endpoint, Cred
     let options = Options::parse(query, is_tls)
         .or_else(|error| Options::parse(query, true).ok().filter(sentinels_use_tls).ok_or(error))?;
 
-    let path = url.path().trim_matches('/');
+    let path = path(&url)?.trim_matches('/');
     let (primary_name, in_path) = if are_sentinels {
         let (name, number) = path.split_once('/').unwrap_or((path, ""));
-        if path.contains("password=") {
-            return invalid_url(
-                "has a password in the name of the primary",
-                "write a `?` before the first option",
-            );
-        }
-
         let Some(name) = percent_decode_non_empty(name)?.filter(|name| !name.contains(char::is_control))
         else {
             return invalid_url(
