@@ -16,6 +16,7 @@ mod exec;
 mod flags;
 mod health_flags;
 mod help;
+mod hidden_passwords;
 mod history;
 mod inject;
 #[cfg(feature = "kubernetes")]
@@ -142,6 +143,15 @@ pub fn main() -> Exit {
         ProcessRole::CommandLine(line) => (Supervision::Unguarded, line),
         ProcessRole::Elector(guarded, line) => (Supervision::Guarded(guarded), line),
         ProcessRole::Launcher(launcher) => return Exit::Command(launcher.run()),
+    };
+
+    let line = match hidden_passwords::hide(line) {
+        Ok(line) => line,
+        Err(error) => {
+            let message =
+                format!("--voter cannot be hidden from the process list: {error}; give --password-file");
+            return output::fail(&message, Exit::Failed);
+        }
     };
 
     let environment = Environment::for_this_process();
@@ -396,7 +406,7 @@ fn with_config_for(
 
 /// Prints the warnings and returns the configuration, for commands without a log.
 fn print_warnings(loaded: LoadedConfig) -> Config {
-    let LoadedConfig { config, file: _, warnings, has_password_in_argv: _ } = loaded;
+    let LoadedConfig { config, file: _, warnings } = loaded;
     for warning in &warnings {
         output::print_error(warning);
     }

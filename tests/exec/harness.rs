@@ -135,6 +135,22 @@ impl ExecFixture {
         self.launch(identity, options, line).start()
     }
 
+    /// Lets an ordinary user run the candidate, from a copy of the program that they may execute.
+    pub fn as_ordinary_user(&self, launch: Launch) -> Launch {
+        if !rustix::process::getuid().is_root() {
+            return launch;
+        }
+        let program = self.path("quorate");
+        if !program.exists() {
+            // By another process, because a child of this one could inherit the file while it is open.
+            stdout_of(Command::new("cp").arg(env!("CARGO_BIN_EXE_quorate")).arg(&program));
+        }
+        stdout_of(Command::new("chmod").args(["-R", "a+rwX"]).arg(self.path("")));
+        launch
+            .with_program(&program)
+            .wrapped_in("setpriv", &["--reuid=65534", "--regid=65534", "--clear-groups"])
+    }
+
     /// Every process that a candidate's work consists of, dead ones excepted. One that is just replacing its
     /// program shows no environment and is missed: wait for the work to have settled first.
     pub fn work_processes(&self, identity: &str) -> Vec<Process> {

@@ -7,9 +7,10 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use nix::unistd::Pid;
 use quorate_local_redis::ReservedPort;
-use quorate_testkit::candidate::eventually;
-use quorate_testkit::process::Process;
+use quorate_testkit::candidate::{Launch, children, eventually};
+use quorate_testkit::process::{Process, stdout_of};
 
 use crate::LONG_TTL;
 use crate::harness::ExecFixture;
@@ -185,4 +186,48 @@ fn no_failing_setting_prints_its_secret() {
     }
 
     assert!(leaks.is_empty(), "{} of {} cases:\n{}", leaks.len(), cases.len(), leaks.join("\n"));
+}
+
+fn family(pid: Pid) -> Vec<Pid> {
+    std::iter::once(pid).chain(children(pid).into_iter().flat_map(family)).collect()
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn password_of_voter_flag_is_not_in_process_list_or_environment_of_work() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    for server in &fixture.voters.servers {
+        server.command(&["CONFIG", "SET", "requirepass", SECRET]).unwrap();
+    }
+    let mut urls = fixture.voters.urls();
+    urls[0].1 = urls[0].1.replace("://", &format!("://:{SECRET}@"));
+    urls[1].1 += &format!("?password={SECRET}");
+    let third = urls.pop().map(|(name, url)| format!("--voter={name}={url}?pass={SECRET}")).unwrap();
+
+    let record = format!("env >>{}", fixture.file("variables"));
+    let check = format!("--health-cmd={record}; echo checked >>{}", fixture.file("variables"));
+    let work =
+        ["sh", "-c", &format!("{record}; echo worked >>{}; exec sleep 600", fixture.file("variables"))];
+    let exec = || Launch::exec("one", urls.clone(), LONG_TTL, &[&third, &check], &work);
+    let run = Launch::new("one", urls.clone(), LONG_TTL).flag(&third, &check);
+    let agent = Launch::agent("one", urls.clone(), LONG_TTL).flag(&third, "--max-leases=9");
+
+    for (launch, marks) in [
+        (exec(), &["worked", "checked"][..]),
+        (fixture.as_ordinary_user(exec().election("shard-{0..1}")), &["worked", "checked"]),
+        (run, &["checked"]),
+        (agent, &[]),
+    ] {
+        fs::write(fixture.path("variables"), "").unwrap();
+        stdout_of(Command::new("chmod").args(["a+w", &fixture.file("variables")]));
+        let process = launch.start();
+        eventually("it works", || marks.iter().all(|mark| fixture.read_file("variables").contains(mark)));
+        let read = |pid, file| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
+        let lines: String = family(process.pid()).into_iter().map(|pid| read(pid, "cmdline")).collect();
+        assert!(lines.contains("redis://***@127.0.0.1") && !lines.contains(SECRET), "{lines}");
+        assert!(read(process.pid(), "comm").starts_with("quorate"));
+        assert!(!fixture.read_file("variables").contains(SECRET));
+        let (_, log) = process.terminate();
+        assert!(!log.contains("password"), "{log}");
+    }
 }

@@ -44,6 +44,9 @@ pub use role::{CommandSpec, Guarded, Isolation, ProcessRole, current_exe_command
 pub(crate) use stop_signals::container_stop_signal;
 pub use stop_signals::{StopListener, StopSignalSource, StopSignals};
 
+/// The variable in which Quorate's own processes pass on arguments with passwords. No command inherits it.
+pub const HIDDEN_ARGUMENTS_VARIABLE: &str = "__QUORATE_HIDDEN_ARGUMENTS";
+
 /// Exit codes of a wrapper that failed, as env(1), nohup(1) and container engines use them.
 pub mod code {
     /// The wrapper itself failed.
@@ -173,7 +176,7 @@ fn inherit_writer(descriptor: RawFd) -> io::Result<File> {
 }
 
 /// Sets the name that `ps` shows.
-fn set_process_name(name: &std::ffi::CStr) {
+pub fn set_process_name(name: &std::ffi::CStr) {
     // The name is only for display, so a failure does not matter.
     let _ = prctl::set_name(name);
 }

@@ -113,7 +113,7 @@ impl CheckReport {
         voters: &[ExaminedVoter],
         candidates: &[CandidateStatus],
     ) -> Self {
-        let LoadedConfig { config, file: _, warnings, has_password_in_argv: _ } = loaded;
+        let LoadedConfig { config, file: _, warnings } = loaded;
         let polls: Vec<_> = voters.iter().map(|voter| voter.poll.clone()).collect();
         let mut report = Report::new(&config.election, &polls);
 

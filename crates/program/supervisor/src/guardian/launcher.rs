@@ -18,7 +18,7 @@ use quorate_host::output::print_error;
 use super::pid_offset;
 use super::role::{CommandSpec, init_command, work_command};
 use super::supervise::Supervisor;
-use super::{code, inherit_writer, pid_of, set_process_name};
+use super::{HIDDEN_ARGUMENTS_VARIABLE, code, inherit_writer, pid_of, set_process_name};
 use crate::masking::mask_after_first_word;
 use crate::processes;
 
@@ -85,7 +85,7 @@ fn exec_command(parent: Pid, task: &CommandSpec) -> io::Result<u8> {
     SigSet::empty().thread_set_mask()?;
     processes::restore_priority(task.nice);
     let Some((program, arguments)) = task.command.split_first() else { return Ok(code::NOT_FOUND) };
-    let error = Command::new(program).args(arguments).exec();
+    let error = Command::new(program).args(arguments).env_remove(HIDDEN_ARGUMENTS_VARIABLE).exec();
     write_error(&format!(
         "{CANNOT_RUN_PREFIX} {}: {error}\n",
         mask_after_first_word(&program.to_string_lossy())
