@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 use std::time::Duration;
 
-use nix::sys::signal::Signal;
+use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_testkit::candidate::{Agent, Launch, boot_time, children, count, eventually, throughout};
 
@@ -119,7 +119,7 @@ fn work_dies_immediately_when_elector_is_killed() {
     }
 }
 
-/// Nobody of ours is left to kill: the kernel ends the command, and in a namespace all of it.
+/// Nobody of ours is left to kill: the kernel ends the command's group, and in a namespace all of it.
 #[test]
 #[ignore = "tier 2"]
 fn kernel_kills_command_when_guardian_and_elector_die() {
@@ -129,17 +129,63 @@ fn kernel_kills_command_when_guardian_and_elector_die() {
         let guardian = tree.agent.pid();
         let elector = elector(&tree.agent);
         let killed = boot_time();
-        send_signal(guardian, Signal::SIGKILL);
-        send_signal(elector, Signal::SIGKILL);
-        let left = if isolation == PID_NAMESPACE { 0 } else { TREE_MEMBERS.len() - 1 };
+        kill_together(&[guardian, elector]);
+        let left = if isolation == PID_NAMESPACE { 0 } else { ["apart"].len() };
         eventually("that is all", || tree.fixture.work_processes("one").len() == left);
-        let name = if isolation == PID_NAMESPACE { "apart" } else { "command" };
+        let name = if isolation == PID_NAMESPACE { "apart" } else { "orphan" };
         print_heartbeat_offset(name, "the kill", tree.fixture.last_heartbeat(name), killed);
         assert!(tree.fixture.last_heartbeat(name) < until);
         tree.fixture
             .work_processes("one")
             .into_iter()
             .for_each(|process| send_signal(process.pid, Signal::SIGKILL));
+    }
+}
+
+/// None of them sees another one die.
+fn kill_together(pids: &[Pid]) {
+    for signal in [Signal::SIGSTOP, Signal::SIGKILL] {
+        // The death of a parent may have ended it.
+        pids.iter().for_each(|&pid| _ = kill(pid, signal));
+    }
+}
+
+fn quorate_family(pid: Pid) -> Vec<Pid> {
+    let is_quorate =
+        fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name.starts_with("quorate"));
+    is_quorate.then_some(pid).into_iter().chain(children(pid).into_iter().flat_map(quorate_family)).collect()
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn child_of_script_dies_when_ordinary_user_kills_quorate_by_name() {
+    // It closes all descriptors that it may have inherited, and ignores SIGIO.
+    let child = "bash -c 'for n in {3..255}; do eval \"exec $n>&-\"; done; trap \"\" IO; echo >>begun; exec sleep 600'";
+    let script = format!("{child}; exit");
+    let second_run = format!("test -e ran || exec touch ran; {script}");
+    let promote = format!("--promote=cd \"$DIRECTORY\"; {child} 2>/dev/null &");
+    for (election, options, line, children) in [
+        ("orders", &[][..], script.as_str(), 1),
+        ("orders", &["--once"], &script, 1),
+        ("orders", &["--on-exit=restart"], &second_run, 1),
+        ("orders", &["--on-exit=exit"], &format!("{child} &"), 1),
+        ("orders", &[&promote, "--demote=true"], &script, 2),
+        ("shard-{0..1}", &[], &script, 2),
+    ] {
+        let fixture = ExecFixture::new(crate::LONG_TTL);
+        let launch = fixture
+            .launch("one", options, line)
+            .election(election)
+            .environment("DIRECTORY", &fixture.file(""));
+        let agent = fixture.as_ordinary_user(launch).start();
+        eventually("the children run", || fixture.read_file("begun").len() == children);
+        let sleeps =
+            || fixture.work_processes("one").iter().filter(|one| one.line.starts_with("sleep")).count();
+        eventually("they have settled", || sleeps() == children);
+        kill_together(&quorate_family(agent.pid()));
+        eventually(&format!("nothing is left of {election} {options:?}"), || {
+            fixture.work_processes("one").is_empty()
+        });
     }
 }
 

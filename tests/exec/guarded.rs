@@ -7,7 +7,7 @@ use nix::unistd::Pid;
 use quorate_testkit::candidate::{children, eventually, log_lines};
 use quorate_testkit::process::Process;
 
-use crate::harness::{ExecFixture, PROCESS_GROUP, STDERR_FILE, isolation_modes, send_signal};
+use crate::harness::{ExecFixture, PROCESS_GROUP, STDERR_FILE, elector, isolation_modes, send_signal};
 use crate::{LONG_TTL, TTL};
 
 /// An inherited descriptor would keep one of Quorate's channels open, or let the work consume Quorate's
@@ -98,4 +98,18 @@ fn terminal_with_tostop_does_not_block_election() {
     child.kill().unwrap();
     child.wait().unwrap();
     eventually("nothing is left", || fixture.work_processes("one").is_empty());
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn health_checks_leak_no_descriptors() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    let check = format!("--health-cmd=echo >>{}", fixture.file("checks"));
+    let agent = fixture.exec("one", &[&check, "--health-interval=50ms"], "exec sleep 600");
+    let open_after = |checks: usize| {
+        eventually("it checks", || fixture.read_file("checks").len() >= checks);
+        std::fs::read_dir(format!("/proc/{}/fd", elector(&agent))).unwrap().count()
+    };
+    let before = open_after(5);
+    assert!(open_after(fixture.read_file("checks").len() + 30) < before + 20);
 }

@@ -12,7 +12,13 @@ use crate::harness::{ExecFixture, PID_NAMESPACE, PROCESS_GROUP, elector, isolati
 /// Work that writes the time of its last heartbeat, in seconds since the boot.
 const WORK_SCRIPT: &str = "exec setpriv --reuid 65534 --regid 65534 --clear-groups \
     sh -c 'while read now _ </proc/uptime && echo $now >> acts; do sleep 0.02; done'";
-const WITHOUT_CAP_KILL: [&str; 5] = ["setpriv", "--bounding-set", "-kill", "--inh-caps", "-kill"];
+/// Not as root, for whom the kernel kills the command's process group even without that capability.
+const WITHOUT_CAP_KILL: [&str; 4] = [
+    "setpriv",
+    "--reuid=65533",
+    "--inh-caps=+setuid,+setgid,+dac_override,+sys_admin,+sys_nice",
+    "--ambient-caps=+setuid,+setgid,+dac_override,+sys_admin,+sys_nice",
+];
 const CONTAINER: [&str; 5] = ["unshare", "--kill-child", "--pid", "--mount-proc", "--fork"];
 /// Process 1 ends with its child, as tini does.
 const INIT: [&str; 4] = ["sh", "-c", "\"$@\"; exit", "sh"];

@@ -20,8 +20,8 @@ fn exec_warns_of_each_disabled_protection() {
         ("--watchdog=kill --trust-servers=none --allow-single-voter --on-lost=restandby", ""),
         ("--watchdog=none", "watchdog=none"),
         ("--watchdog=exit", "watchdog=exit"),
-        ("--trust-servers=data --pid-namespace=never", "trustServers=data --pid-namespace=never"),
-        ("--acquire-timeout=1m --on-exit=exit --pid-namespace=never", ""),
+        ("--trust-servers=data --pid-namespace=never", "trustServers=data"),
+        ("--on-exit=exit --on-lost=restandby", ""),
         ("--acquire-timeout=1m --on-exit=exit --on-lost=restandby", "--on-lost=restandby"),
     ] {
         let options: Vec<_> = options.split_whitespace().collect();

@@ -115,7 +115,6 @@ fn decisions_of(kind: CommandKind, plan: &ExecPlan) -> Decisions {
         ("logs_risks_as_info", &log.logs_risks_as_info),
         ("logs_ignored_variables", &log.logs_ignored_variables),
         ("logs_crash_release_obstacle", &log.logs_crash_release_obstacle),
-        ("warns_of_no_namespace", &log.warns_of_no_namespace),
         ("warns_of_second_start", &log.warns_of_second_start),
         ("warns_of_prompts", &log.warns_of_prompts),
     ];

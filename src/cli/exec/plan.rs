@@ -92,9 +92,7 @@ pub(super) fn decide(
             logs_risks_as_info: options.once,
             logs_ignored_variables: !is_service,
             logs_crash_release_obstacle: config.pod.is_some() || is_in_pod,
-            // A cron job needs to see the host's processes.
-            warns_of_no_namespace: is_service && work.pid_namespace == PidNamespace::Never,
-            warns_of_second_start: rules.is_single_attempt && rules.on_lost == OnLost::Restandby,
+            warns_of_second_start: rules.is_job && rules.on_lost == OnLost::Restandby,
             // A line with `--on-exit exit` that is typed at a terminal is a lock, whatever its environment.
             warns_of_prompts: !is_service || exits,
         },

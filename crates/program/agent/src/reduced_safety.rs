@@ -26,10 +26,6 @@ pub(crate) fn log_for_exec(config: &Config, start: StartLog) {
         let risk = "if this process is suspended, the command runs on while another candidate leads";
         log("watchdog", kind.word(), risk);
     }
-    if start.warns_of_no_namespace {
-        let risk = "if both processes of exec are killed, the children of the command run on";
-        log("--pid-namespace", "never", risk);
-    }
     if start.warns_of_second_start {
         log("--on-lost", "restandby", "a job that was cut off may begin a second time");
     }

@@ -49,7 +49,7 @@ fn outcome_if_stopped(kind: Watchdog, isolation: Isolation) -> &'static str {
     match (kind, isolation) {
         (Watchdog::Kill, Isolation::Namespace) => "killed in time with everything it has started",
         (Watchdog::Kill, Isolation::Group) => {
-            "killed in time; what it has started itself dies when our guardian runs again"
+            "killed in time with its process group; other processes die when our guardian runs again"
         }
         (Watchdog::Exit | Watchdog::None, _) => "not killed: watchdog is not kill",
     }
@@ -58,7 +58,9 @@ fn outcome_if_stopped(kind: Watchdog, isolation: Isolation) -> &'static str {
 fn outcome_if_killed(isolation: Isolation) -> &'static str {
     match isolation {
         Isolation::Namespace => "killed at once with everything it has started",
-        Isolation::Group => "killed at once; what it has started itself lives on",
+        Isolation::Group => {
+            "killed at once with its process group; processes that have left the group live on"
+        }
     }
 }
 

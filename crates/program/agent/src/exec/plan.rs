@@ -108,8 +108,6 @@ pub struct StartLog {
     pub logs_ignored_variables: bool,
     /// Whether to say why a crash would cost the TTL.
     pub logs_crash_release_obstacle: bool,
-    /// Whether to warn that the user has turned the PID namespace off.
-    pub warns_of_no_namespace: bool,
     /// Whether to warn that a job may begin a second time.
     pub warns_of_second_start: bool,
     /// Whether to warn, at a terminal, that the command cannot read from it.

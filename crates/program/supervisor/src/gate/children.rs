@@ -2,12 +2,15 @@
 
 use std::cell::RefCell;
 use std::io::{self, PipeReader};
+use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::rc::Rc;
 
 use futures_util::future::OptionFuture;
-use nix::sys::signal::kill;
+use nix::errno::Errno;
+use nix::sys::signal::{kill, killpg};
 use nix::unistd::Pid;
+use quorate_lifeline::Lifeline;
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -21,33 +24,44 @@ pub(super) struct Child {
     pub(super) ended: oneshot::Receiver<ProcessExit>,
 }
 
-type ExitWaiters = Rc<RefCell<Vec<(Pid, oneshot::Sender<ProcessExit>)>>>;
-
 /// The only place in this process that reaps children.
 pub(super) struct Children {
     sigchld: Signal,
-    exit_waiters: ExitWaiters,
+    starter: ChildStarter,
     /// The child that has created the command's PID namespace, and a pipe that may deliver the command's exit
     /// code before that child exits.
     namespace_keeper: Option<(Pid, pipe::Receiver)>,
 }
 
 /// Starts child processes. Usable only on the thread that owns the [`Children`] which reaps them.
-#[derive(Clone)]
-pub(super) struct ChildStarter(ExitWaiters);
+#[derive(Clone, Default)]
+pub(super) struct ChildStarter(Rc<RefCell<Started>>);
+
+#[derive(Default)]
+struct Started {
+    exit_waiters: Vec<(Pid, oneshot::Sender<ProcessExit>)>,
+    /// One for each child's process group, which may outlast the child.
+    lifelines: Vec<(Pid, Lifeline)>,
+}
 
 impl ChildStarter {
-    /// Starts a child of the calling thread: the kernel can kill the child when this thread ends.
+    /// Starts a child in a process group of its own. The kernel kills that group when this process ends.
     ///
     /// # Errors
     ///
     /// The system cannot start the process.
     pub(super) fn start(&self, mut command: Command) -> io::Result<Child> {
+        let Started { exit_waiters, lifelines } = &mut *self.0.borrow_mut();
+        lifelines.retain(|&(group, _)| killpg(group, None) != Err(Errno::ESRCH));
+        let lifeline = Lifeline::new()?;
         // No `wait` is needed here, because `Children::reap` reaps every child of this process.
-        let started = command.spawn()?;
+        let mut started = command.process_group(0).spawn()?;
         let pid = Pid::from_raw(i32::try_from(started.id()).unwrap_or(i32::MAX));
+        // The caller takes an error to mean that nothing runs.
+        lifeline.attach(pid).inspect_err(|_| drop(started.kill()))?;
+        lifelines.push((pid, lifeline));
         let (sender, ended) = oneshot::channel();
-        self.0.borrow_mut().push((pid, sender));
+        exit_waiters.push((pid, sender));
         Ok(Child { pid, ended })
     }
 }
@@ -61,13 +75,13 @@ impl Children {
     pub(super) fn new() -> io::Result<Self> {
         Ok(Self {
             sigchld: signal(SignalKind::child())?,
-            exit_waiters: Rc::default(),
+            starter: ChildStarter::default(),
             namespace_keeper: None,
         })
     }
 
     pub(super) fn starter(&self) -> ChildStarter {
-        ChildStarter(Rc::clone(&self.exit_waiters))
+        self.starter.clone()
     }
 
     /// Starts the child that creates the command's PID namespace. The child counts as ended as soon as an
@@ -102,7 +116,9 @@ impl Children {
     }
 
     fn notify(&self, ended: ProcessExit, matches_pid: impl Fn(Pid) -> bool) {
-        for (_, waiting) in self.exit_waiters.borrow_mut().extract_if(.., |(pid, _)| matches_pid(*pid)) {
+        for (_, waiting) in
+            self.starter.0.borrow_mut().exit_waiters.extract_if(.., |(pid, _)| matches_pid(*pid))
+        {
             // The caller may have stopped waiting for this child.
             let _ = waiting.send(ended);
         }

@@ -4,7 +4,6 @@ use std::ffi::OsString;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
-use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
 use nix::sys::signal::{Signal, killpg};
@@ -44,7 +43,7 @@ impl HelperRunner {
         // `work_command` restores the normal priority for the program, and makes it die with this process.
         let mut command = work_command(&CommandSpec { command: argv, ..self.task.clone() });
         set_environment(&mut command, &self.environment);
-        command.process_group(0).stdin(Stdio::null());
+        command.stdin(Stdio::null());
         let not_run = |error: io::Error| HelperError::NotRun(format!("it cannot be started: {error}"));
         let output = capture_output(&mut command).map_err(not_run)?;
         let mut running = KillOnDrop(self.starter.start(command).map_err(not_run)?);

@@ -3,7 +3,6 @@
 use std::ffi::OsString;
 use std::future::pending;
 use std::io::{self, IsTerminal};
-use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::rc::Rc;
 
@@ -55,7 +54,6 @@ impl Spawner {
     }
 
     fn prepare(&self, mut command: Command, term: Option<Term>) -> Command {
-        command.process_group(0);
         set_environment(&mut command, &self.environment(term));
         if io::stdin().is_terminal() {
             // The command runs in a background process group, so reading from the terminal would suspend it.
@@ -85,7 +83,7 @@ impl Spawner {
     pub(super) fn start_role_hook(&self, line: &str, term: Term) -> io::Result<Child> {
         let command = ["sh", "-c", line].map(OsString::from).to_vec();
         let mut command = work_command(&CommandSpec { command, ..self.plan.task.clone() });
-        command.process_group(0).stdin(Stdio::null());
+        command.stdin(Stdio::null());
         set_environment(&mut command, &self.environment(Some(term)));
         self.children.starter().start(command)
     }
