@@ -768,6 +768,7 @@ components:
         exitCode: { type: integer, description: "The exit code of the command of `exec`, if that ended by itself." }
         cutOff: { type: string, description: "How `exec` cut work off: `stopped`, `killed` or `children`; or `container killed` (docs/reference/commands.md)." }
         revision: { type: string, description: "The revision of the leader's pod." }
+        job: { type: string, description: "The name of the leader's Job, if a CronJob has scheduled that." }
         rollout: { type: boolean, description: "Whether a rollout stopped the leader's pod, once that is known (docs/reference/churn.md)." }
         afterRelease: { type: boolean, description: "True if the previous leader is known to have released its lease." }
         expiredTerm: { $ref: "#/components/schemas/Term", description: "The previous leader's term, if its lease expired." }

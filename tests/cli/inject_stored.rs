@@ -19,6 +19,21 @@ fn objects(text: &[u8]) -> Vec<Value> {
     serde_yaml::from_slice_multiple(text).unwrap()
 }
 
+/// The objects without the variable that 0.9.0 adds to a job with `--once`.
+fn without_job_name(text: &[u8]) -> Vec<Value> {
+    let mut objects = objects(text);
+    let cron_job = objects.iter_mut().find(|object| object.to_string().contains("QUORATE_JOB_NAME")).unwrap();
+    let pod = &mut cron_job["spec"]["jobTemplate"]["spec"]["template"];
+    pod["spec"]["containers"][0]["env"]
+        .as_array_mut()
+        .unwrap()
+        .retain(|one| one["name"] != "QUORATE_JOB_NAME");
+    for annotation in pod["metadata"]["annotations"].as_object_mut().unwrap().values_mut() {
+        *annotation = annotation.as_str().unwrap().replace(r#","QUORATE_JOB_NAME""#, "").into();
+    }
+    objects
+}
+
 #[track_caller]
 fn succeeded(output: Output) -> Output {
     assert!(output.status.success(), "{}", stderr_text(&output));
@@ -47,14 +62,14 @@ fn new_injection_replaces_that_of_each_version() {
 #[test]
 fn reuse_values_keeps_settings_of_last_release() {
     let output = succeeded(inject(&fixture("0.8.0"), &["--reuse-values"]));
-    assert_eq!(objects(&output.stdout), objects(&fixture("0.8.0")));
+    assert_eq!(without_job_name(&output.stdout), objects(&fixture("0.8.0")));
 }
 
 #[test]
 fn reuse_values_keeps_settings_and_image_of_earlier_release() {
     let output = succeeded(inject(&fixture("0.7.0"), &["--reuse-values"]));
     let without_new_parameter = String::from_utf8_lossy(&output.stdout).replace("?quorum=required", "");
-    assert_eq!(objects(without_new_parameter.as_bytes()), objects(&fixture("0.7.0")));
+    assert_eq!(without_job_name(without_new_parameter.as_bytes()), objects(&fixture("0.7.0")));
     assert!(stderr_text(&output).contains("it keeps the image quorate:0.7.0: to upgrade, give --image"));
 }
 

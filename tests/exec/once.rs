@@ -89,13 +89,18 @@ fn once_exits_nonzero_on_interruption_pause_or_lost_quorum() {
 
 /// Starts `exec` with the options of an injected Job, whose variables are expanded as by the kubelet.
 fn pod(fixture: &ExecFixture, name: &str, job_uid: &str, line: &str) -> Agent {
+    pod_of(fixture, "report", name, job_uid, line).start()
+}
+
+fn pod_of(fixture: &ExecFixture, job_name: &str, name: &str, job_uid: &str, line: &str) -> Launch {
     let spec = json!({"template": {"spec": {"containers": [{"name": "work", "command": ["work"]}]}}});
     let job = json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "report"}, "spec": spec});
     fs::write(fixture.path("job.json"), job.to_string()).unwrap();
     let flags = ["inject", "--no-registry", "--release=leader", "--once", "--options=--hold-at-least=1h"];
     let job: Value =
         stdout_of(Command::new(PROGRAM).args(flags).arg(fixture.path("job.json"))).parse().unwrap();
-    let words = job["spec"]["template"]["spec"]["containers"][0]["command"].as_array().unwrap();
+    let container = &job["spec"]["template"]["spec"]["containers"][0];
+    let words = container["command"].as_array().unwrap();
     let mut identity = String::new();
     let state_dir = fixture.file("");
     let mut options = Vec::new();
@@ -110,7 +115,12 @@ fn pod(fixture: &ExecFixture, name: &str, job_uid: &str, line: &str) -> Agent {
             _ => options.push(word),
         }
     }
-    fixture.exec(&identity, &options, line)
+    let label = "metadata.labels['batch.kubernetes.io/job-name']";
+    let variables = container["env"].as_array().unwrap().iter();
+    let launch = fixture.launch(&identity, &options, line).election_by_variable();
+    variables
+        .filter(|variable| variable["valueFrom"]["fieldRef"]["fieldPath"] == label)
+        .fold(launch, |launch, variable| launch.environment(variable["name"].as_str().unwrap(), job_name))
 }
 
 #[test]
@@ -136,7 +146,13 @@ fn scheduled_job(minutes_ago: u64) -> String {
 
 /// Runs a pod of the Job until its lease is released. Returns whether it has run the command, and its log.
 fn run_pod(fixture: &ExecFixture, job: &str, cluster: &str) -> (bool, String) {
-    let pod = pod(fixture, &format!("{job}-x2x7k"), cluster, "true");
+    // As Kubernetes names the pod of an Indexed Job.
+    let name = format!("{:.58}x2x7k", format!("{job}-0-"));
+    run_until_released(pod_of(fixture, job, &name, cluster, "true"))
+}
+
+fn run_until_released(pod: Launch) -> (bool, String) {
+    let pod = pod.start();
     let has_run = || count(&pod.log(), "keeping the lease") == 1;
     eventually("it has run or skipped the command", || has_run() || count(&pod.log(), "not elected") == 1);
     let has_run = has_run();
@@ -160,10 +176,44 @@ fn late_pod_skips_run_that_job_of_same_name_has_completed() {
 
 #[test]
 #[ignore = "tier 2"]
+fn run_is_known_by_its_job_although_pod_name_is_cut() {
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let job = |minutes_ago| format!("{}{}", "a".repeat(46), scheduled_job(minutes_ago));
+    let (earlier, later) = (job(1), job(0));
+    let runs = [(&earlier, "east-1"), (&later, "east-2"), (&earlier, "west-1"), (&later, "west-2")];
+    assert_eq!(runs.map(|(job, uid)| run_pod(&fixture, job, uid).0), [true, true, false, false]);
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn pod_without_job_name_warns_and_its_run_is_still_known() {
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let job = scheduled_job(0);
+    let (has_run, log) = run_until_released(pod_of(&fixture, "", &format!("{job}-bcdfg"), "east", "true"));
+    assert!(has_run && log.contains("QUORATE_JOB_NAME is not set"), "{log}");
+    assert!(!run_pod(&fixture, &job, "west").0);
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn each_nested_step_of_scheduled_job_runs() {
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let voters: Vec<_> =
+        fixture.voters.urls().iter().map(|(name, url)| format!("--voter={name}={url}")).collect();
+    let step =
+        format!("'{PROGRAM}' exec {} --ttl=2m --once --hold-at-least=0 --election=mail", voters.join(" "));
+    let line = format!("for step in a b c; do {step} -- echo $step$QUORATE_JOB_NAME >>steps; done");
+    let job = scheduled_job(0);
+    assert!(run_until_released(pod_of(&fixture, &job, &format!("{job}-bcdfg"), "east", &line)).0);
+    assert_eq!(fixture.read_file("steps"), "a\nb\nc\n");
+}
+
+#[test]
+#[ignore = "tier 2"]
 fn late_pod_runs_after_failure_and_for_job_that_no_schedule_has_named() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let job = scheduled_job(0);
-    assert_eq!(pod(&fixture, &format!("{job}-bcdfg"), "east", "exit 7").wait_for_exit().0, Some(7));
+    assert_eq!(pod_of(&fixture, &job, "a", "east", "exit 7").start().wait_for_exit().0, Some(7));
     assert!(run_pod(&fixture, &job, "west").0);
     for job in ["report", "report-20270104", "report-202701040200", &scheduled_job(31 * 24 * 60)] {
         assert!(run_pod(&fixture, job, "first").0 && run_pod(&fixture, job, "second").0, "{job}");

@@ -69,6 +69,7 @@ pub(super) fn decide(
         work_policy: work_policy(options, &work, &rules, elections, config),
         workload: options.rollout.workload.clone(),
         revision: config.revision.clone().or_else(pod_revision),
+        reads_job_name: kind == CommandKind::PodJob && matches!(rules.acquire, Acquire::Once { .. }),
         termination_log: options.rollout.termination_log.clone(),
         // A job succeeds only if its command does. A service succeeds if it was asked to stop.
         exit_on_shutdown: if exits && !is_set { Exit::NotElected } else { Exit::Success },

@@ -335,6 +335,7 @@ impl ElectionBuilder {
         let info = CandidateInfo {
             election: slot_name(&election, self.slot),
             revision: revision_in_pod_name(&identity),
+            job: None,
             identity,
             cluster: self.cluster.clone(),
             namespace: None,

@@ -26,6 +26,7 @@ pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
             owner: if config.shared_election { None } else { config.pod.as_ref().map(PodInfo::owner) },
             node: config.pod.as_ref().and_then(|pod| pod.node.clone()),
             revision: config.revision.clone().or_else(|| revision_in_pod_name(pod_name)),
+            job: config.job.clone(),
             address: Some(advertised_address(&config.advertise, bound.port(), config.http.is_listen_given)),
             voters: VoterLists::from_settings(&config.voters),
             ttl: timing.core.ttl,

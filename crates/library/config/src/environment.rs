@@ -177,7 +177,10 @@ fn may_split_password(list: &str) -> bool {
 
 /// The warning for a variable of this name, if it is unknown and begins with `QUORATE_`.
 fn unknown_variable_warning(name: &str) -> Option<String> {
-    if !name.starts_with(PREFIX) || name == CONFIG_FILE_VARIABLE || is_set_by_exec_or_kubernetes(name) {
+    if !name.starts_with(PREFIX)
+        || [CONFIG_FILE_VARIABLE, JOB_NAME_VARIABLE].contains(&name)
+        || is_set_by_exec_or_kubernetes(name)
+    {
         return None;
     }
     let of_keys = KEYS.iter().map(|key| keys::environment_name(key.path));

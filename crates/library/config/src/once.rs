@@ -13,39 +13,21 @@ pub const DEFAULT_HOLD_AT_LEAST: Duration = Duration::from_secs(30);
 /// the UID, because the name is the same in every cluster.
 pub const JOB_SEPARATOR: &str = "@job-";
 
-/// The longest name of a `CronJob` whose Jobs [`NumberedJob`] recognises. Kubernetes keeps 58 characters
-/// before the random part of a pod's name, and a Job's number takes ten of them with its dashes.
-pub const MAX_CRON_JOB_NAME_LENGTH: usize = 48;
+/// The variable with the name of a pod's Job. It is the same in every cluster.
+pub const JOB_NAME_VARIABLE: &str = "QUORATE_JOB_NAME";
 
 /// How long ago a Job may have been due, to count as scheduled. A date such as 20270104 is a minute of 2008.
 const MAX_SCHEDULE_AGE_MINUTES: u64 = 30 * 24 * 60;
 /// How far the clock of a node may be behind the clock that started the Job.
 const MAX_CLOCK_LAG_MINUTES: u64 = 60;
 
-/// A Job whose name ends with a number. A `CronJob` puts the scheduled time there, in minutes since 1970, so
-/// the name stands for the same run in every cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NumberedJob<'a> {
-    name: &'a str,
-    number: u64,
-}
-
-impl<'a> NumberedJob<'a> {
-    /// The Job of the pod with this identity, such as `report-29985120-x2x7k@job-UID`.
-    #[must_use]
-    pub fn of(identity: &'a str) -> Option<Self> {
-        let (pod, _uid) = identity.rsplit_once(JOB_SEPARATOR)?;
-        let (name, _random) = pod.rsplit_once('-')?;
-        let (_cron_job, number) = name.rsplit_once('-')?;
-        Some(Self { name, number: number.parse().ok()? })
-    }
-
-    /// Whether the number is a recent minute. People give other numbers to Jobs, and may use those again.
-    #[must_use]
-    pub fn is_scheduled(self, now_wall_us: u64) -> bool {
-        let now = Duration::from_micros(now_wall_us).as_secs() / 60;
-        (now.saturating_sub(MAX_SCHEDULE_AGE_MINUTES)..=now + MAX_CLOCK_LAG_MINUTES).contains(&self.number)
-    }
+/// Whether a `CronJob` has named this Job, by appending the scheduled time in minutes since 1970. People give
+/// other numbers to Jobs, and may use those again.
+#[must_use]
+pub fn is_scheduled(job: &str, now_wall_us: u64) -> bool {
+    let now = Duration::from_micros(now_wall_us).as_secs() / 60;
+    let recent = now.saturating_sub(MAX_SCHEDULE_AGE_MINUTES)..=now + MAX_CLOCK_LAG_MINUTES;
+    job.rsplit_once('-').and_then(|(_, number)| number.parse().ok()).is_some_and(|due| recent.contains(&due))
 }
 
 /// The default of `--hold-at-least`, capped at `--hold-at-most`.

@@ -27,6 +27,8 @@ pub struct CandidateInfo {
     pub node: Option<String>,
     /// The revision of the candidate's pod, by which rollouts are told from evictions. `None` on hosts.
     pub revision: Option<String>,
+    /// The name of the candidate's Job, if a `CronJob` has scheduled that.
+    pub job: Option<String>,
     /// The address of the candidate's HTTP API, for display.
     pub address: Option<String>,
     /// The voter lists, shared with the other elections of the same `Node`.
@@ -50,6 +52,7 @@ impl CandidateInfo {
             owner: None,
             node: None,
             revision: None,
+            job: None,
             address: None,
             voters: VoterLists::for_names(["a", "b", "c"]),
             ttl,

@@ -43,6 +43,8 @@ pub struct HistoryEntry {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revision: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    pub job: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub rollout: Option<bool>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub after_release: bool,
@@ -132,6 +134,7 @@ impl HistoryEntry {
             exit_code: self.exit_code,
             cut_off: self.cut_off,
             revision: self.revision,
+            job: self.job,
             rollout: self.rollout,
             after_release: self.after_release,
             expired_term: self.expired_term,
@@ -165,7 +168,7 @@ mod tests {
     fn entry_and_tenure_keep_stored_bytes_also_with_ending_of_later_version() {
         for word in Ending::KNOWN.iter().map(Ending::word).chain(["of a later version"]) {
             let stored = format!(
-                r#"{{"election":"a","identity":"b","cluster":"c","term":7,"from":"2026-01-02T03:04:05.000Z","to":"2026-01-02T03:04:06.070Z","ended":"{word}","by":"d","nobodyLedMs":3.1,"exitCode":1,"cutOff":"killed","revision":"e","rollout":false,"afterRelease":true,"expiredTerm":6}}"#
+                r#"{{"election":"a","identity":"b","cluster":"c","term":7,"from":"2026-01-02T03:04:05.000Z","to":"2026-01-02T03:04:06.070Z","ended":"{word}","by":"d","nobodyLedMs":3.1,"exitCode":1,"cutOff":"killed","revision":"e","job":"f","rollout":false,"afterRelease":true,"expiredTerm":6}}"#
             );
             let entry: HistoryEntry = serde_json::from_str(&stored).unwrap();
             assert_eq!(serde_json::to_string(&entry).unwrap(), stored);

@@ -51,8 +51,8 @@ impl StoredEntry for HistoryEntry {
 
     fn read(note: &Note) -> Option<Self> {
         let mut tenure: Self = serde_json::from_str(&note.text).ok()?;
-        let Self { election, identity, cluster, by, cut_off, revision, .. } = &mut tenure;
-        let optional = [cluster, by, cut_off, revision].into_iter().flatten();
+        let Self { election, identity, cluster, by, cut_off, revision, job, .. } = &mut tenure;
+        let optional = [cluster, by, cut_off, revision, job].into_iter().flatten();
         for text in [election, identity].into_iter().chain(optional) {
             *text = printable(text);
         }

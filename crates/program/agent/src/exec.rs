@@ -78,6 +78,9 @@ pub fn run(loaded: LoadedConfig, plan: &ExecPlan, supervision: Supervision) -> a
     job::log_warnings(plan);
 
     config.revision.clone_from(&plan.revision);
+    if plan.reads_job_name {
+        config.job = job::scheduled_name(&config.identity);
+    }
     if let Some(pod) = &mut config.pod {
         pod.workload.clone_from(&plan.workload);
     }

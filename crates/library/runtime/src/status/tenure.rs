@@ -45,6 +45,9 @@ pub struct Tenure {
     /// The revision of the leader's pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<String>,
+    /// The name of the leader's Job, if a `CronJob` has scheduled that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub job: Option<String>,
     /// Whether a rollout stopped the leader's pod. A later leader records this, once it has seen which pods
     /// started.
     #[serde(default, skip_serializing_if = "Option::is_none")]

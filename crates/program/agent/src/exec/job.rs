@@ -1,8 +1,10 @@
-//! What differs at the start of a job: its port, and its warnings.
+//! What differs at the start of a job: its port, its name, and its warnings.
 
 use std::io::{self, IsTerminal};
 
+use quorate_config::once::{self, JOB_NAME_VARIABLE, JOB_SEPARATOR};
 use quorate_config::{Advertise, Config, Environment, PublisherSettings, service_flags};
+use quorate_host::clock;
 
 use super::{ExecPlan, PortRules};
 use crate::BindError;
@@ -37,10 +39,23 @@ pub(super) fn bind_port(config: &mut Config, rules: PortRules) -> Result<Port, B
     }
 }
 
+/// The name of this pod's Job, if a `CronJob` has scheduled that.
+pub(super) fn scheduled_name(identity: &str) -> Option<String> {
+    let name = Environment::for_this_process().text(JOB_NAME_VARIABLE).map(str::to_owned);
+    let has_job = identity.rsplit_once(JOB_SEPARATOR).is_some_and(|(_, uid)| !uid.is_empty());
+    if has_job && name.is_none() {
+        tracing::warn!(
+            "{JOB_NAME_VARIABLE} is not set, so this pod may repeat a completed run: run `quorate inject \
+             --reuse-values` on its CronJob"
+        );
+    }
+    name.filter(|name| once::is_scheduled(name, clock::now().wall_us))
+}
+
 /// Logs what a job lacks, although its user may count on it.
 pub(super) fn log_warnings(plan: &ExecPlan) {
     let environment = Environment::for_this_process();
-    let is_ignored = |name: &String| name != "QUORATE_ON_LOST" && environment.raw(name).is_some();
+    let is_ignored = |name: &String| environment.raw(name).is_some();
     let ignored: Vec<_> = service_flags::variables().filter(is_ignored).collect();
     if plan.log.logs_ignored_variables && !ignored.is_empty() {
         tracing::info!(

@@ -16,7 +16,6 @@
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use quorate_config::once::NumberedJob;
 use quorate_host::{clock, task};
 use quorate_proto::{Moment, Now, Term, Timing, whole_ms};
 use quorate_redis::VoterErrorKind;
@@ -38,8 +37,8 @@ const HISTORY_READ_INTERVAL: Duration = Duration::from_millis(200);
 const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Whether the campaign must be stopped before the election begins. [`DuplicateRunDetector`] then starts it.
-pub(crate) fn reads_history_first(acquire: Acquire, handle: &ElectionHandle) -> bool {
-    matches!(acquire, Acquire::Once { .. }) && NumberedJob::of(&handle.candidate_info().identity).is_some()
+pub(crate) fn reads_history_first(handle: &ElectionHandle) -> bool {
+    handle.candidate_info().job.is_some()
 }
 
 /// Tracks whether another host has taken the current run of the job.
@@ -83,7 +82,7 @@ enum History {
 
 impl DuplicateRunDetector {
     pub(super) fn new(contender: Contender, acquire: Acquire, started_at: Now, hold: Duration) -> Self {
-        let state = if reads_history_first(acquire, &contender.handle) {
+        let state = if reads_history_first(&contender.handle) {
             State::ReadingHistoryFirst
         } else {
             State::Campaigning
@@ -211,9 +210,8 @@ impl DuplicateRunDetector {
         history: Option<&'a History>,
     ) -> impl Iterator<Item = &'a HistoryEntry> {
         let tenures = if let Some(History::Read(tenures)) = history { tenures.as_slice() } else { &[] };
-        let own = NumberedJob::of(&self.contender.handle.candidate_info().identity)
-            .filter(|job| job.is_scheduled(self.started_at.wall_us));
-        tenures.iter().filter(move |tenure| own.is_some() && NumberedJob::of(&tenure.identity) == own)
+        let own = self.contender.handle.candidate_info().job.as_deref();
+        tenures.iter().filter(move |tenure| own.is_some_and(|job| is_run_of(job, tenure)))
     }
 
     /// Begins the campaign, unless another read may still show a completed run.
@@ -352,6 +350,14 @@ impl DuplicateRunDetector {
             }
             State::ReadingHistoryFirst | State::Campaigning | State::Suspended { .. } => None,
         }
+    }
+}
+
+/// Entries that 0.8.0 has stored name only the pod, whose name begins with that of its Job.
+fn is_run_of(job: &str, tenure: &HistoryEntry) -> bool {
+    match &tenure.job {
+        Some(name) => name == job,
+        None => tenure.identity.strip_prefix(job).is_some_and(|rest| rest.starts_with('-')),
     }
 }
 

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use quorate_config::once::JOB_NAME_VARIABLE;
 use quorate_config::{Config, Watchdog, service_flags};
 use quorate_http::agent_discovery::connectable_address;
 use quorate_proto::LeasePolicy;
@@ -39,6 +40,8 @@ pub struct ExecPlan {
     pub workload: Option<String>,
     /// The revision that the history shows for this candidate.
     pub revision: Option<String>,
+    /// Whether this is the command of a Job's pod, which skips a run that another pod has completed.
+    pub reads_job_name: bool,
     /// The file for the reason why a revision has failed its trial; `None`: the container's own file.
     pub termination_log: Option<PathBuf>,
     /// The exit code after a requested shutdown, if the command has provided none.
@@ -135,6 +138,8 @@ impl ExecPlan {
             // Without a status file the variable is unset, so the command does not inherit it from an outer
             // `quorate exec`.
             ("QUORATE_STATUS_FILE".to_owned(), config.status_file.clone().map(PathBuf::into_os_string)),
+            // Each step of a job may have an `exec --once` of its own.
+            (JOB_NAME_VARIABLE.to_owned(), None),
         ];
         // Unset the variables of flags, so that an `exec` inside the command does not inherit this health
         // check or `--limit`.

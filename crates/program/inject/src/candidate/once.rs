@@ -6,13 +6,12 @@
 use std::time::Duration;
 
 use quorate_config::duration;
-use quorate_config::once::{JOB_SEPARATOR, MAX_CRON_JOB_NAME_LENGTH, default_hold};
+use quorate_config::once::{JOB_SEPARATOR, default_hold};
 use serde_json::Number;
 
 use super::parts::PodParts;
 use super::schedule;
 use crate::handlers::Options;
-use crate::workload::Kind;
 use crate::{Report, fields};
 
 /// Why `--once` does not fit a workload.
@@ -54,12 +53,6 @@ pub(super) fn options(parts: &PodParts, report: &mut Report) -> Result<Options, 
     report.change(format!(
         "of the Jobs that start within {hold}, one runs the command, and the others exit with 0"
     ));
-    if parts.original.kind == Kind::CronJob && parts.original.name.len() > MAX_CRON_JOB_NAME_LENGTH {
-        report.warn(format!(
-            "a pod that starts over {hold} late runs the command again, because Kubernetes cuts the Job's number \
-             off the pod's name: give the CronJob a name of at most {MAX_CRON_JOB_NAME_LENGTH} characters"
-        ));
-    }
     let mut options = vec![
         ("--hold-at-least", hold),
         ("--on-failure", "exit".into()),

@@ -108,6 +108,11 @@ impl Launch {
         self.replace_argument("--election=orders", &format!("--election={name}"))
     }
 
+    /// Names the election as the manifest of a pod does.
+    pub fn election_by_variable(self) -> Self {
+        self.without("--election=orders").environment("QUORATE_ELECTION", "orders")
+    }
+
     pub fn without(self, argument: &str) -> Self {
         self.replaced(argument, None)
     }

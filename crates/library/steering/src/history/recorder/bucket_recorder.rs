@@ -105,6 +105,7 @@ impl BucketRecorder {
                 let mut tenure =
                     new_tenure(handle, &info.leading(term), view.term_start_us(term).unwrap_or(wall_us));
                 tenure.revision.clone_from(&info.revision);
+                tenure.job.clone_from(&info.job);
                 tenure.nobody_led_ms = view
                     .steering
                     .leaderless_time_before(term)
