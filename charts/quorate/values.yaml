@@ -40,7 +40,7 @@ work:
   readinessProbe: {}
   ## @param work.lifecycle `postStart`, `preStop` and `stopSignal` as in Kubernetes, for each start and stop of the work. `preStop` is part of `timing.drainTimeout`
   lifecycle: {}
-  ## @param work.options Flags for `quorate exec`, such as `["--on-exit", "exit"]`. They override the flags that the chart derives from other values
+  ## @param work.options Flags for `quorate exec`, such as `["--on-exit", "restart"]`. They override the flags that the chart derives from other values
   options: []
   ## @param work.trials How often a new revision may try to run the work before it counts as failed, from 1 to 3. `true` means 1. With `false`, new Pods are Ready without having run the work (`docs/kubernetes/rollouts.md`)
   trials: true

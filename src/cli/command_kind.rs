@@ -21,12 +21,7 @@ pub(super) enum CommandKind {
 
 pub(super) fn of(line: &[OsString], environment: &Environment) -> CommandKind {
     let is_given = |flag| !flag_values(line, flag).is_empty();
-    let has_acquire_timeout = has_acquire_timeout(line);
-    // `inject` and the chart give this flag to the command that the pod exists for.
-    if is_given("--state-dir") {
-        return if has_acquire_timeout { CommandKind::PodJob } else { CommandKind::Service };
-    }
-    // Services use `--on-exit exit`, too, so it marks a job only in the environment of another election.
+    // With `--on-exit exit` alone, the environment is the command's own, unless it is that of another election.
     let exits = flag_values(line, "--on-exit") == ["exit"] && !is_given("--promote");
     let inherited = environment.text(&keys::environment_name(keys::ELECTION));
     let names_other_election = match (inherited, flag_values(line, "--election").as_slice()) {
@@ -36,12 +31,14 @@ pub(super) fn of(line: &[OsString], environment: &Environment) -> CommandKind {
         }
         _ => false,
     };
-    if has_acquire_timeout || exits && names_other_election { CommandKind::Job } else { CommandKind::Service }
-}
-
-/// Whether the line limits its wait to be elected.
-pub(super) fn has_acquire_timeout(line: &[OsString]) -> bool {
-    ["--once", "--acquire-timeout"].iter().any(|flag| !flag_values(line, flag).is_empty())
+    if !(is_given("--once") || is_given("--acquire-timeout") || exits && names_other_election) {
+        CommandKind::Service
+    } else if is_given("--state-dir") && !["--election", "--config", "-c"].into_iter().any(is_given) {
+        // As `inject` and the chart write the command that the pod exists for.
+        CommandKind::PodJob
+    } else {
+        CommandKind::Job
+    }
 }
 
 /// For each use of `flag` before `--`, the text after its `=`, or else the next word.
@@ -76,6 +73,9 @@ mod tests {
             ("orders", "--election migrate --on-exit hold", Service),
             ("orders", "--election migrate -- work --once --on-exit exit", Service),
             ("orders", "--once --state-dir=/state", PodJob),
+            ("orders", "--once --state-dir=/state -c migrate.yaml", Job),
+            ("orders", "--once --state-dir=/state --election migrate", Job),
+            ("orders", "--on-exit exit --state-dir=/state --election migrate", Job),
         ] {
             let words: Vec<_> = line.split(' ').map(OsString::from).collect();
             assert_eq!(

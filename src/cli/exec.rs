@@ -62,8 +62,8 @@ pub(super) struct ExecArguments {
     #[arg(env = "QUORATE_CRASH_RELEASE")]
     crash_release: CrashRelease,
     /// After leadership was lost: campaign again, or exit with 75. A leader that was killed because it could
-    /// not run in time exits with 75 anyway [default: restandby; with --acquire-timeout and --on-exit exit:
-    /// exit, also after a handover, so that a job never begins twice]
+    /// not run in time exits with 75 anyway [default: restandby; with --on-exit exit: exit, also after
+    /// a handover, so that a job never begins twice, unless there are several elections or --promote]
     #[arg(long, env = "QUORATE_ON_LOST", value_enum)]
     on_lost: Option<OnLostFlag>,
     /// Run the command once, or give up with 75 if another candidate leads after this time [default: never]
@@ -88,7 +88,7 @@ pub(super) struct ExecArguments {
     #[arg(env = "QUORATE_HOLD_AT_MOST")]
     hold_at_most: Option<Duration>,
     /// After the command has ended by itself, keep the lease for up to this time while processes that it has
-    /// started finish. Then stop them, with a warning
+    /// started finish. Then stop them, with a warning. A job then exits with 75, unless they are daemons
     /// [default: 30s for a job; 1s for a service, and as process 1 of a container]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_duration)]
     #[arg(env = "QUORATE_CHILDREN_TIMEOUT")]
@@ -170,7 +170,7 @@ Examples:
   /usr/local/bin/quorate exec --once --election report -- /usr/local/bin/report
 
   # a script under a lock
-  quorate exec --election migrate --acquire-timeout 5s -- ./migrate
+  quorate exec --election migrate --acquire-timeout 30m -- ./migrate
 
   # a consumer that exits with 0 after some messages, to be started afresh
   quorate exec --config quorate.yaml --on-exit restart -- ./consume --limit 100
@@ -197,9 +197,8 @@ Examples:
 for another host, but up to 20s for unreachable voters. A host that starts after both the job and \
 the hold have ended runs the job again (docs/hosts/cron.md).
 
-A job ignores the variables of a service, such as QUORATE_ON_EXIT: only those under \"Configuration\" count. A command line is a job \
-if it has --once or --acquire-timeout. It is also a job if it has --on-exit exit, QUORATE_ELECTION is set, and --election names \
-another election.
+A line with --once or --acquire-timeout ignores the variables of a service, such as QUORATE_ON_EXIT: only those under \
+\"Configuration\" count. So does a line with --on-exit exit whose --election differs from QUORATE_ELECTION.
 
 The command finds QUORATE_TERM, QUORATE_ELECTION, QUORATE_SLOT, QUORATE_IDENTITY, QUORATE_ADDRESS and, where there is one, \
 QUORATE_STATUS_FILE in its environment. Pass the term to whatever you write to, and let it refuse smaller ones.
@@ -212,7 +211,7 @@ command runs, SIGHUP and SIGQUIT end exec.
 
 A command that ends by itself is run again, after its leader has handed over. With --on-exit exit, which \
 --acquire-timeout and --once imply, and after SIGTERM, exec exits with the command's code (124: stopped by --hold-at-most, 125: Quorate's launcher failed, 126: cannot be run, 127: not found, 128 + n: by signal n). It \
-exits with 75 if it was not elected in time or leadership was lost, and with 69 if no quorum of voters responded in \
+exits with 75 if it was not elected in time, leadership was lost or a job was cut off, and with 69 if no quorum of voters responded in \
 that time.";
 
 pub(super) fn execute(

@@ -68,7 +68,7 @@ Candidates that are started meanwhile wait, too. `quorate status`, /status and t
 election, why and until when; the metric quorate_paused is 1, and the alert for no leader is silent. A pause never shortens one \
 with another author or reason. `quorate resume` ends both.
 
-It waits for every slot of `exec --limit`. With --all it waits for every election of the key prefix that somebody leads. Locks are not paused: one that is still held when the wait ends counts as an \
+It waits for every slot of `exec --limit`. With --all it waits for every election of the key prefix that somebody leads. The locks of libraries and agents are not paused: one that is still held when the wait ends counts as an \
 election that is still led. If the voters' user may not list the elections (HSCAN), it cannot wait, and exits with 75.
 
 Exits with 0 when nobody leads and the pause is still in force, 69 if fewer than a quorum of voters respond or they store another list of voters, and 75 if the pause has ended, or if somebody still leads although the time to \

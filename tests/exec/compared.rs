@@ -248,7 +248,7 @@ impl Row {
 
     fn start_exec(self, fixture: &ExecFixture, lock: &str) -> Agent {
         let mut options = match self.kind {
-            Kind::Service => vec!["--on-exit=exit"],
+            Kind::Service => vec!["--on-exit=exit", "--on-lost=restandby"],
             Kind::Job => vec!["--once", "--hold-at-least=0"],
         };
         if self.place == Environment::Container {

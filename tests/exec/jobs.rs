@@ -1,14 +1,17 @@
 //! A job that several hosts start at the same time runs once, even if their clocks differ.
 
-use std::process::Command;
+use std::fs;
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{Agent, Voters, count, eventually};
-use quorate_testkit::process::stdout_of;
+use quorate_testkit::manual::blocks;
+use quorate_testkit::process::{Process, stdout_of};
+use serde_json::json;
 
-use crate::harness::ExecFixture;
+use crate::harness::{ExecFixture, STDERR_FILE};
 use crate::{LONG_TTL, TTL, VERY_LONG_TTL};
 
 const CRON_OPTIONS: [&str; 6] = ["--acquire-timeout", "0", "--on-exit", "exit", "--hold-at-least", "5s"];
@@ -262,4 +265,73 @@ fn job_at_a_terminal_is_warned_before_it_starts() {
             assert!(before.contains("cannot read from this terminal"), "{log}");
         }
     }
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn job_without_acquire_timeout_does_not_begin_twice() {
+    for (options, is_paused) in [(&["--limit=3"][..], false), (&[], true), (&["--on-lost=exit"], true)] {
+        let fixture =
+            if is_paused { ExecFixture::new(LONG_TTL) } else { ExecFixture::with_wide_fence_margin() };
+        let job = fixture.exec("one", &[&["--on-exit=exit"], options].concat(), LONG_JOB);
+        fixture.wait_for_file("runs");
+        if is_paused {
+            fixture.run_cli(&["pause", "--for=1h"]);
+        } else {
+            fixture.voters.stop(0..2);
+        }
+        let (code, log) = job.wait_for_exit();
+        fixture.voters.resume(0..2);
+        assert_eq!((code, fixture.read_file("runs").as_str()), (Some(75), "begun\n"), "{log}");
+    }
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn crashes_do_not_delay_job_beyond_its_acquire_timeout() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    let options = ["--acquire-timeout=5s", "--on-failure=exit", "--state-dir", &fixture.file("")];
+    for _ in 0..4 {
+        let (code, log) = fixture.exec("one", &options, "exit 7").wait_for_exit();
+        assert_eq!((code, count(&log, "the work has failed at each")), (Some(7), 0), "{log}");
+    }
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn second_host_of_documented_deploy_script_starts_after_migration() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    let script = blocks("hosts/workers.md", "bash").concat();
+    let programs = [
+        (
+            "migrate",
+            "test -e table && exit; echo migrating >>steps; until test -e go; do sleep 0.05; done; touch table",
+        ),
+        ("start-app", "test -e table && echo started >>steps"),
+    ];
+    for (name, line) in programs {
+        fs::write(fixture.path("program"), format!("#!/bin/sh\n{line}\n")).unwrap();
+        stdout_of(Command::new("install").args(["program", name]).current_dir(fixture.path("")));
+    }
+    let voters: Vec<_> =
+        fixture.voters.urls().iter().map(|(name, url)| json!({"name": name, "url": url})).collect();
+    let config =
+        json!({"voters": voters, "timing": {"voterTimeout": "2s"}, "http": {"listen": "127.0.0.1:0"}});
+    fs::write(fixture.path("quorate.yaml"), config.to_string()).unwrap();
+
+    let deploy = || {
+        let script = format!("quorate() {{ '{}' \"$@\"; }}\n{script}", env!("CARGO_BIN_EXE_quorate"));
+        let mut shell = Command::new("bash");
+        shell.args(["-c", &script]).current_dir(fixture.path("")).stdin(Stdio::null());
+        Process(shell.stderr(fixture.stderr_file()).spawn().unwrap())
+    };
+    let first = deploy();
+    fixture.wait_for_file("steps");
+    let second = deploy();
+    eventually("the second host waits", || fixture.read_file(STDERR_FILE).contains("leader changed"));
+    fs::write(fixture.path("go"), "").unwrap();
+    for mut host in [first, second] {
+        assert!(host.wait().unwrap().success());
+    }
+    assert_eq!(fixture.read_file("steps"), "migrating\nstarted\nstarted\n");
 }

@@ -59,6 +59,56 @@ fn job_leaving_daemon_warns_and_is_recorded_as_interrupted() {
 
 #[test]
 #[ignore = "tier 2"]
+fn job_whose_background_step_is_cut_off_exits_75() {
+    for isolation in isolation_modes() {
+        let fixture = ExecFixture::new(LONG_TTL);
+        for (limit, line, expected) in [
+            ("--children-timeout=200ms", "sleep 600 &", (75, "interrupted (cut off: children)")),
+            // It has a process group of its own.
+            ("--children-timeout=1s", "timeout 600 sleep 600 &", (75, "interrupted (cut off: children)")),
+            ("--hold-at-most=2s", "sleep 600 &", (75, "interrupted (cut off: children)")),
+            (
+                "--children-timeout=200ms",
+                "sleep 600 & exit 3",
+                (3, "failed (exit code 3, cut off: children)"),
+            ),
+        ] {
+            let options = [&["--once", "--hold-at-least=0", limit][..], &isolation].concat();
+            let (code, log) = fixture.exec("one", &options, line).wait_for_exit();
+            assert_eq!(code, Some(expected.0), "{line}: {log}");
+            let history = fixture.run_cli(&["history"]);
+            assert!(
+                history.lines().rfind(|row| row.starts_with("orders")).unwrap().contains(expected.1),
+                "{history}"
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn job_whose_background_step_is_stopped_for_forwarded_signal_exits_75() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    let line =
+        "trap 'touch reloaded' HUP; touch armed; until test -e reloaded; do sleep 0.05; done; sleep 600 &";
+    let job = fixture.exec("one", &JOB, line);
+    fixture.wait_for_file("armed");
+    job.signal(Signal::SIGHUP);
+    let (code, log) = job.wait_for_exit();
+    assert_eq!(code, Some(75), "{log}");
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn children_of_failed_job_get_as_long_as_after_success() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    let (code, log) =
+        fixture.exec("one", &["--on-exit=exit"], "(sleep 3; touch done) & exit 3").wait_for_exit();
+    assert!(code == Some(3) && fixture.path("done").exists(), "{log}");
+}
+
+#[test]
+#[ignore = "tier 2"]
 fn services_and_containers_get_short_children_timeout() {
     for (on_exit, code, is_contained) in [("release", 0, false), ("exit", 3, false), ("exit", 0, true)] {
         if is_contained && isolation_modes().len() < 2 {
@@ -67,12 +117,19 @@ fn services_and_containers_get_short_children_timeout() {
         let fixture = ExecFixture::new(LONG_TTL);
         let launch = fixture.launch(
             "one",
-            &[PROCESS_GROUP, ["--on-exit", on_exit]].concat(),
+            &[
+                PROCESS_GROUP,
+                ["--on-exit", on_exit],
+                ["--on-lost", if is_contained { "exit" } else { "restandby" }],
+            ]
+            .concat(),
             &format!("sleep 20 & exit {code}"),
         );
         let one = if is_contained { launch.wrapped_in("unshare", &UNSHARE_AS_PID_1) } else { launch }.start();
         let log = if on_exit == "exit" {
-            one.wait_for_exit().1
+            let (exit_code, log) = one.wait_for_exit();
+            assert_eq!(exit_code, Some(code), "{log}");
+            log
         } else {
             one.wait_for_log("command ended");
             one.log()
@@ -96,7 +153,7 @@ fn pause_or_signal_ends_wait_for_children() {
             None => drop(fixture.run_cli(&["pause", "--for=1h"])),
         }
         let (code, log) = job.wait_for_exit();
-        assert_eq!((code, count(&log, WARNING), count(&log, "released")), (Some(0), 1, 1), "{log}");
+        assert_eq!((code, count(&log, WARNING), count(&log, "released")), (Some(75), 1, 1), "{log}");
         assert_eq!(fixture.history()[0]["cutOff"], "children");
     }
 }

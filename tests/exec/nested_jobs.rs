@@ -37,13 +37,21 @@ fn only_jobs_fall_back_from_busy_inherited_port() {
         let launch = launch.without("--listen").without("127.0.0.1:0");
         launch.environment("QUORATE_HTTP_LISTEN", &address).environment("QUORATE_ADVERTISE", &address)
     };
-    let job = inheriting(migration(&fixture, &[], "exec sleep 600")).start();
-    job.wait_for_log("command started");
-    assert_eq!(job.status()["leader"]["address"], job.address.to_string());
+    let state_dir = format!("--state-dir={}", fixture.file(""));
+    for options in [&[][..], &[state_dir.as_str()], &[&state_dir, "--acquire-timeout=1m"]] {
+        let job = inheriting(migration(&fixture, options, "exec sleep 600")).start();
+        job.wait_for_log("command started");
+        assert_eq!(job.status()["leader"]["address"], job.address.to_string());
+        job.terminate();
+    }
     for refused in [
         migration(&fixture, &[], "true").listen(&address),
         inheriting(fixture.launch("service", &["--on-exit=exit"], "true")),
-        inheriting(fixture.launch("pod", &["--once", "--state-dir", &fixture.file("")], "true")),
+        inheriting(
+            fixture
+                .launch("pod", &["--once", "--state-dir", &fixture.file("")], "true")
+                .election_by_variable(),
+        ),
     ] {
         assert!(refused.assert_refused(1).contains("cannot be bound"));
     }
@@ -68,9 +76,10 @@ fn job_does_not_write_other_elections_status_file() {
 
 #[test]
 #[ignore = "tier 2"]
-fn on_lost_exit_from_environment_prevents_job_restart() {
+fn job_ignores_on_lost_of_service() {
     let fixture = ExecFixture::with_wide_fence_margin();
-    let job = migration(&fixture, &[], "exec sleep 600").environment("QUORATE_ON_LOST", "exit").start();
+    let job = fixture.launch("job", &["--on-exit=exit"], "exec sleep 600");
+    let job = job.environment("QUORATE_ON_LOST", "restandby").start();
     job.wait_for_log("command started");
     fixture.voters.stop(0..2);
     assert_eq!(job.wait_for_exit().0, Some(75));

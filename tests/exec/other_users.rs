@@ -161,17 +161,19 @@ fn job_leaving_unkillable_daemon_keeps_exit_code_and_minimum_hold() {
     if !is_root() {
         return;
     }
-    for wrapper in [&CONTAINER[..], &[]] {
+    // The last is no daemon, and so is a part of the job.
+    for (wrapper, own_code, expected) in [(&CONTAINER[..], 7, 7), (&[], 7, 7), (&[], 0, 75)] {
         let fixture = ExecFixture::new(LONG_TTL);
         let options = ["--acquire-timeout=0", "--on-exit=exit", "--children-timeout=0", "--hold-at-least=3s"];
-        let line = format!("{WORK_SCRIPT} >/dev/null & until test -s acts; do sleep 0.02; done; exit 7");
+        let line =
+            format!("{WORK_SCRIPT} >/dev/null & until test -s acts; do sleep 0.02; done; exit {own_code}");
         let begun = boot_time();
         let (code, log) =
             start(&fixture, fixture.launch("one", &[&PROCESS_GROUP[..], &options].concat(), &line), wrapper)
                 .wait_for_exit();
         assert_eq!(
             (code, count(&log, CANNOT_KILL_MESSAGE), count(&log, "releasing")),
-            (Some(7), 1, 0),
+            (Some(expected), 1, 0),
             "{log}"
         );
         assert!(since(begun).as_secs() >= 3);

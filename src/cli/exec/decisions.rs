@@ -27,7 +27,7 @@ const JOB_OPTIONS: [&[&str]; 11] = [
     &["--promote=true --demote=true"],
     &["--state-dir=/nonexistent"],
     &["set"],
-    &["nested"],
+    &["--election=orders", "--election=orders nested"],
 ];
 
 /// The other options and circumstances that a decision depends on. With these there are over a billion
@@ -62,10 +62,16 @@ fn decide(parser: &mut Command, words: &[&str]) -> Option<Decisions> {
         ("pod", "POD_NAMESPACE", "shop"),
     ];
     let variables = variables.into_iter().filter(|(word, ..)| words.contains(word));
-    let environment = Environment::new(variables.map(|(_, name, value)| (name, value)), Some("host"));
-
-    let election = if words.contains(&"set") { "--election=shard-{0..1}" } else { "--election=orders" };
-    let mut line = vec!["exec", "--voter=redis://127.0.0.1:1", election];
+    let mut variables: Vec<_> = variables.map(|(_, name, value)| (name, value)).collect();
+    let is_named = words.contains(&"--election=orders");
+    let mut line = vec!["exec", "--voter=redis://127.0.0.1:1"];
+    match (words.contains(&"set"), is_named) {
+        (true, true) => line.push("--election=shard-{0..1}"),
+        (true, false) => variables.push(("QUORATE_ELECTION", "shard-{0..1}")),
+        (false, false) => variables.push(("QUORATE_ELECTION", "orders")),
+        (false, true) => {}
+    }
+    let environment = Environment::new(variables, Some("host"));
     line.extend(words.iter().filter(|word| word.starts_with("--")).chain(&["--", "/bin/true"]));
     let line: Vec<_> = line.into_iter().map(OsString::from).collect();
 

@@ -1,14 +1,13 @@
 //! Decides what kind of run an `exec` is. [`decide`] is pure, and `decisions.txt` tabulates its results.
 //!
-//! There is no single test for "a job", because services use `--on-exit exit` too, so that a supervisor restarts
-//! them. Each decision therefore rests on the property that it needs:
+//! Each decision rests on the property that it needs:
 //!
 //! | property | meaning |
 //! |---|---|
 //! | [`CommandKind`] | whether the configuration may be that of another process; known before the line is parsed |
 //! | `gives_up` | the wait to be elected has a limit: `--acquire-timeout` or `--once` |
 //! | `runs_once` | the command is not started again after it has ended by itself |
-//! | `is_single_attempt` | `exec` gives up, and exits with its command |
+//! | `is_job` | `exec` exits with its one command, which is no service (`--on-lost restandby`, `--promote`) |
 //! | `--once` | cron or a Kubernetes Job starts the command, and retries it or mails its output |
 
 use std::path::PathBuf;
@@ -74,8 +73,8 @@ pub(super) fn decide(
         // A job succeeds only if its command does. A service succeeds if it was asked to stop.
         exit_on_shutdown: if exits && !is_set { Exit::NotElected } else { Exit::Success },
         conflict_exit_code: options.conflict_exit_code.or(options.once.then_some(0)),
-        // No crash backoff with `--once`, because a Kubernetes Job limits and delays its own retries.
-        crash_count_dir: options.state_dir.clone().filter(|_| rules.exits_on_failure && !options.once),
+        // The backoff would outlast the wait that the line allows.
+        crash_count_dir: options.state_dir.clone().filter(|_| rules.exits_on_failure && !gives_up(options)),
         release_after_crash: release_after_crash(options, &work, &rules, elections, config),
         catches_image_stop_signals: is_in_pod && sends_stop_signal || work.lifecycle.pre_stop.is_some(),
         port: PortRules {
@@ -137,15 +136,19 @@ fn run_rules(options: &ExecArguments, work: &Work, elections: Elections, is_proc
         Some(OnExitFlag::Hold) => OnExit::Hold,
     };
     let runs_once = matches!(on_exit, OnExit::Exit | OnExit::Hold) && work.roles.is_none();
-    let is_single_attempt = gives_up(options) && on_exit == OnExit::Exit;
+    // The commands of a set move between processes all the time.
+    let is_job = on_exit == OnExit::Exit
+        && work.roles.is_none()
+        && elections != Elections::Set
+        && (gives_up(options) || options.on_lost != Some(OnLostFlag::Restandby));
     // The failure of one command of a set does not end the others.
     let exits_on_failure = options.on_failure == OnFailureFlag::Exit && elections != Elections::Set;
     let default_hold = if options.once { once::default_hold(options.hold_at_most) } else { Duration::ZERO };
-    let children_timeout = |is_job: bool| match options.children_timeout {
+    let children_timeout = |is_patient: bool| match options.children_timeout {
         Some(timeout) => timeout,
         // As PID 1, `exec` uses the short timeout: jobs in containers rely on their own exit to stop a proxy
         // that they have started.
-        None if is_job && !is_process_one => JOB_CHILDREN_TIMEOUT,
+        None if is_patient && !is_process_one => JOB_CHILDREN_TIMEOUT,
         None => SERVICE_CHILDREN_TIMEOUT,
     };
 
@@ -163,20 +166,19 @@ fn run_rules(options: &ExecArguments, work: &Work, elections: Elections, is_proc
         },
         on_exit,
         on_lost: match options.on_lost {
-            None | Some(OnLostFlag::Exit) if is_single_attempt => OnLost::ExitJob,
+            None | Some(OnLostFlag::Exit) if is_job => OnLost::ExitJob,
             None | Some(OnLostFlag::Restandby) => OnLost::Restandby,
             Some(OnLostFlag::Exit) => OnLost::Exit,
         },
         runs_once,
-        is_single_attempt,
+        is_job,
         exits_on_failure,
         hold_at_least: options.hold_at_least.unwrap_or(default_hold),
         // Holding the lease after a failure would use up the time that a Job has for its retries.
         holds_after_failure: !(options.once && exits_on_failure),
         hold_at_most: options.hold_at_most,
         children_timeout_after_success: children_timeout(runs_once),
-        // A command that has failed under `--on-exit exit` alone may be a service that has crashed.
-        children_timeout_after_failure: children_timeout(is_single_attempt),
+        children_timeout_after_failure: children_timeout(is_job),
     }
 }
 

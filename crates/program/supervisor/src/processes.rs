@@ -19,7 +19,8 @@ use nix::unistd::Pid;
 use rustix::process::{Resource, Rlimit, getpriority_process, getrlimit, setpriority_process, setrlimit};
 
 pub(crate) use self::tree::{
-    Descendant, are_all_in_own_tree, find_descendants, renice_descendants, signal_each,
+    Descendant, are_all_in_own_tree, find_descendants, has_descendant_in_session, renice_descendants,
+    signal_each,
 };
 pub use self::tree::{
     SignalOutcome, can_kill_descendants, descendants, own_pid_in_proc, parent_pid_in_proc, signal_descendants,

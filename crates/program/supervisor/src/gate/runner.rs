@@ -76,8 +76,7 @@ pub enum ExecOutcome {
     Failed(u8),
     /// The candidate was not elected in time.
     NotElected(NotElectedReason),
-    /// Either leadership was lost and `--on-lost` or the watchdog requires an exit, or a handover has stopped
-    /// a job.
+    /// Either leadership was lost and `--on-lost` or the watchdog requires an exit, or a job was cut off.
     Lost,
 }
 
@@ -393,7 +392,8 @@ impl Runner {
     ) -> Option<oneshot::Sender<()>> {
         let end = started_at.plus(self.policy.min_hold());
         let left = end.observer_elapsed(clock::now().at);
-        let is_retried = command_exit.has_failed && !self.plan.rules.holds_after_failure;
+        let is_retried = (command_exit.has_failed || command_exit.is_job_incomplete)
+            && !self.plan.rules.holds_after_failure;
         if left.is_zero() || is_retried || self.plan.rules.on_exit == OnExit::Hold {
             return None;
         }

@@ -63,6 +63,12 @@ pub fn descendants() -> io::Result<Vec<Pid>> {
     Ok(find_descendants()?.iter().map(|descendant| descendant.pid).collect())
 }
 
+/// Whether a descendant at `min_depth` or below runs, and is no daemon. True if `/proc` cannot be read.
+pub(crate) fn has_descendant_in_session(min_depth: usize) -> bool {
+    let counts = |one: &Descendant| one.tree_depth >= min_depth && !one.has_exited && !one.is_daemon;
+    find_descendants().ok().is_none_or(|found| found.iter().any(counts))
+}
+
 /// Raises the nice value of the descendants' threads to at least `nice`, as far as that is permitted. Skips
 /// descendants above the depth `min_depth`; children have depth 1.
 pub(crate) fn renice_descendants(min_depth: usize, nice: i32) {
@@ -122,6 +128,8 @@ pub(crate) struct Descendant {
     /// Whether the process is in a nested PID namespace and is not PID 1 there, so that it dies with that PID
     /// 1.
     dies_with_namespace: bool,
+    /// Whether the process has left the session of this process.
+    is_daemon: bool,
 }
 
 impl Descendant {
@@ -158,6 +166,7 @@ pub(crate) fn find_descendants() -> io::Result<Vec<Descendant>> {
             pid: Pid::from_raw(*row.namespace_pids.get(depth - 1)?),
             has_exited: row.has_exited,
             dies_with_namespace: row.namespace_pids.get(depth).is_some_and(|&number| number != 1),
+            is_daemon: row.session != own.session,
         })
     };
     Ok(found.into_iter().filter_map(describe).collect())
@@ -211,6 +220,7 @@ struct ProcStatus {
     /// The PIDs of the process and its parent, in the PID namespace of `/proc`.
     pid: i32,
     parent: i32,
+    session: Option<i32>,
     /// The process's PID in each namespace (`NSpid`), from the namespace of `/proc` to the innermost.
     namespace_pids: Vec<i32>,
     /// Whether the process is a zombie whose threads have all exited.
@@ -235,6 +245,7 @@ impl ProcStatus {
             pid: parse_pid(field("Pid")?)?,
             name: field("Name").unwrap_or_default().trim().to_owned(),
             parent: number(field("PPid")?)?,
+            session: field("NSsid").and_then(|ids| number(ids.split_whitespace().next()?)),
             namespace_pids: field("NSpid")?.split_whitespace().map(parse_pid).collect::<Option<_>>()?,
             has_exited: field("State").is_some_and(|state| state.trim_start().starts_with(['Z', 'X']))
                 && field("Threads").and_then(number).is_some_and(|threads| threads <= 1),

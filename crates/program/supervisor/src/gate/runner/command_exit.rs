@@ -14,12 +14,15 @@ use crate::processes::ProcessExit;
 /// The exit code of a command that `--hold-at-most` has stopped. timeout(1) uses the same code.
 const TIMED_OUT_EXIT: ProcessExit = ProcessExit { code: 124, signal: None };
 
+#[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub(super) struct CommandExit {
     pub(super) ended: ProcessExit,
     /// Why the command was stopped; `None` if it exited by itself.
     pub(super) reason: Option<EndReason>,
     /// Why the leadership ended, if its end stopped the processes that the command had left behind.
     pub(super) children_stop_reason: Option<EndReason>,
+    /// Whether a job's command has exited with 0, but the rest of the job had to be stopped.
+    pub(super) is_job_incomplete: bool,
     /// Whether the command exited soon after a signal that may have asked it to stop.
     pub(super) was_signalled: bool,
     pub(super) was_killed: bool,
@@ -65,7 +68,7 @@ impl CommandExit {
 
         let exited_by_itself = reason.is_none() && !was_signalled && !work.is_past_max_hold;
         let result = RunResult {
-            exit_code: exited_by_itself.then_some(ended.code),
+            exit_code: (exited_by_itself && !work.is_job_incomplete).then_some(ended.code),
             cut_off: work.cut_off(plan, exited_by_itself),
         };
 
@@ -87,6 +90,7 @@ impl CommandExit {
             ended,
             reason,
             children_stop_reason: work.children_stop_reason,
+            is_job_incomplete: work.is_job_incomplete,
             was_signalled,
             was_killed,
             has_failed,
@@ -142,7 +146,7 @@ fn job_end(plan: &CommandPlan, work: &ProcessTree, result: RunResult) -> Option<
         Some(0) if result.cut_off.is_none() => Some(JobEnd::Completed),
         Some(0) => Some(JobEnd::Interrupted),
         Some(_) => Some(JobEnd::Failed),
-        None if work.is_past_max_hold || plan.rules.is_single_attempt => Some(JobEnd::Interrupted),
+        None if work.is_past_max_hold || plan.rules.is_job => Some(JobEnd::Interrupted),
         None => None,
     }
 }

@@ -163,6 +163,7 @@ impl LeaderRun {
             self.link.report(Report::Work(self.lease.term, state));
             // A forwarded signal that has stopped the command is meant for its leftover processes, too.
             if let Some(left) = self.work.remaining_drain_time(self.plan.task.drain_timeout) {
+                self.work.check_job_is_complete(&self.plan);
                 return self.tighten_kill_deadline(KillDeadline::after_drain(now, left));
             }
             self.children_deadline = Some(now.plus(self.plan.rules.children_timeout(ended.code)));
@@ -170,11 +171,8 @@ impl LeaderRun {
         let is_past_max_hold = self.max_hold_deadline.is_some_and(|deadline| !now.is_before(deadline));
         if self.children_deadline.take_if(|deadline| is_past_max_hold || !now.is_before(*deadline)).is_some()
         {
-            self.work.mark_children_stopped(if is_past_max_hold {
-                "hold_at_most"
-            } else {
-                CHILDREN_TIMEOUT_REASON
-            });
+            let reason = if is_past_max_hold { "hold_at_most" } else { CHILDREN_TIMEOUT_REASON };
+            self.work.mark_children_stopped(&self.plan, reason);
             self.tighten_kill_deadline(KillDeadline::after(now, self.plan.task.stop_grace));
         }
     }
@@ -207,7 +205,7 @@ impl LeaderRun {
             }
         } else if self.children_deadline.take().is_some() {
             self.work.children_stop_reason = Some(reason);
-            self.work.mark_children_stopped(end_reason_str(reason));
+            self.work.mark_children_stopped(&self.plan, end_reason_str(reason));
         } else if self.pre_stop.is_some() && reason != EndReason::Resigned {
             self.send_stop_signal();
         }

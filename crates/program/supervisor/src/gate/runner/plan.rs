@@ -85,8 +85,8 @@ pub struct RunRules {
     pub on_lost: OnLost,
     /// Whether the command is meant to end by itself, and is not started again then.
     pub runs_once: bool,
-    /// Whether the command runs once, and only if this candidate is elected in time.
-    pub is_single_attempt: bool,
+    /// Whether the command is a job: `exec` exits with it, and it has failed if it is cut off.
+    pub is_job: bool,
     /// Whether a failure of the work makes `exec` exit, whatever `on_exit` says.
     pub exits_on_failure: bool,
     /// How long to keep the lease at least, from the start of the command, even if the command ends sooner.

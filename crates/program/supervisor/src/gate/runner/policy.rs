@@ -112,7 +112,7 @@ impl SupervisionPolicy {
             EndReason::Resigned => plan.rules.on_lost == OnLost::ExitJob && !self.shutdown.is_cancelled(),
             _ => plan.rules.on_lost != OnLost::Restandby,
         };
-        if command_exit.children_stop_reason.is_some_and(ends_exec) {
+        if command_exit.is_job_incomplete || command_exit.children_stop_reason.is_some_and(ends_exec) {
             return Some(ExecOutcome::Lost);
         }
 
@@ -224,15 +224,15 @@ impl SupervisionPolicy {
         let exits_early = if finished_job.is_some() {
             // A job's `exec` exits once `--hold-at-least` is over. Keeping the lease for the unkillable
             // daemon would block all later runs, on every host.
-            (plan.rules.is_single_attempt || plan.is_process_one)
-                && !now.is_before(work.started_at.plus(self.min_hold))
+            (plan.rules.is_job || plan.is_process_one) && !now.is_before(work.started_at.plus(self.min_hold))
         } else {
             // Exit early only as PID 1, because only then is the exit of `exec` certain to kill the work.
             plan.is_process_one
         };
 
         if exits_early || reason == KillReason::HardDeadline {
-            unkillable::exit(finished_job.map_or(LEASE_LOST_EXIT_CODE, |ended| ended.code));
+            let completed = finished_job.filter(|_| !work.is_job_incomplete);
+            unkillable::exit(completed.map_or(LEASE_LOST_EXIT_CODE, |ended| ended.code));
         }
     }
 

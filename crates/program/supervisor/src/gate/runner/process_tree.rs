@@ -67,6 +67,8 @@ pub(super) struct ProcessTree {
     pub(super) has_failed_probe: bool,
     /// The command ended by itself, and the processes that it left behind had to be stopped.
     pub(super) were_children_stopped: bool,
+    /// Whether those processes were part of a job, which has therefore not succeeded.
+    pub(super) is_job_incomplete: bool,
     /// Why the leadership ended, if its end stopped the processes that the command had left behind.
     pub(super) children_stop_reason: Option<EndReason>,
     ended_at: Moment,
@@ -96,6 +98,7 @@ impl ProcessTree {
             is_past_max_hold: false,
             has_failed_probe: false,
             were_children_stopped: false,
+            is_job_incomplete: false,
             children_stop_reason: None,
             ended_at: now,
             stop_order: StopSignalSequencer::default(),
@@ -194,9 +197,19 @@ impl ProcessTree {
         }
     }
 
+    /// To be called before the command's leftover processes are stopped.
+    pub(super) fn check_job_is_complete(&mut self, plan: &CommandPlan) {
+        // The children of process 1 would end with the container anyway, and jobs rely on that to stop a proxy.
+        self.is_job_incomplete = plan.rules.is_job
+            && !plan.is_process_one
+            && self.exit_status.is_some_and(|ended| ended.code == 0)
+            && processes::has_descendant_in_session(plan.isolation.command_tree_depth());
+    }
+
     /// Records that the command's leftover processes have to stop now, and logs a warning.
-    pub(super) fn mark_children_stopped(&mut self, reason: &str) {
+    pub(super) fn mark_children_stopped(&mut self, plan: &CommandPlan, reason: &str) {
         self.were_children_stopped = true;
+        self.check_job_is_complete(plan);
         let remedy = (reason == CHILDREN_TIMEOUT_REASON)
             .then_some("let the command wait for them or end them, or raise --children-timeout");
         tracing::warn!(target: LOG_TARGET, election = %self.election, term = self.term, reason, remedy,
