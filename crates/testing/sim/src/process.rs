@@ -148,9 +148,9 @@ impl Process {
         state.stalled_until = state.stalled_until.max(until);
     }
 
-    /// Whether one of its tasks is waiting for a turn that comes late, which may be at this very instant.
+    /// Whether one of its tasks is waiting for a turn that comes late.
     pub(crate) fn has_late_task(&self) -> bool {
-        self.state.lock().unwrap().late_until >= time::now()
+        self.state.lock().unwrap().late_until > time::now()
     }
 
     fn schedule_poll(&self) -> Duration {

@@ -58,14 +58,19 @@ impl<'a> Health<'a> {
         is_majority(self.history, |voter| self.reaches(voter, span))
     }
 
-    /// The same without the voters that have a grant which `blocks` the name.
+    /// The same without the voters that have a grant which `blocks` the name. A voter that has moved for other
+    /// hosts cannot stand in for those, because its former server may be superseded.
     pub(super) fn has_free_majority(self, name: &str, span: &Span, blocks: impl Fn(&Grant) -> bool) -> bool {
+        let is_blocked = |voter| {
+            self.history.grants_at(name, voter).any(|grant| overlap(&grant.span, span) && blocks(grant))
+        };
+        let has_moved = |voter| {
+            let mut faults = Self { host: None, ..self }.faults_affecting(span);
+            faults.any(|fault| matches!(fault, Fault::AddressMove(_)) && affects_voter(fault, voter))
+        };
+        let needs_spare = || (0..self.history.present_voters.end).any(is_blocked);
         is_majority(self.history, |voter| {
-            self.reaches(voter, span)
-                && !self
-                    .history
-                    .grants_at(name, voter)
-                    .any(|grant| overlap(&grant.span, span) && blocks(grant))
+            self.reaches(voter, span) && !is_blocked(voter) && !(has_moved(voter) && needs_spare())
         })
     }
 

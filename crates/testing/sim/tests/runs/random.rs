@@ -104,10 +104,10 @@ fn new_members_of_set_do_not_keep_name_of_crashed_leader_free() {
     simulate(&["run", "17994500005743", "1"]);
 }
 
-/// The task that writes the last release is late until the instant of the exit.
+/// A job has exited before its release to that voter was written.
 #[test]
 #[ignore = "tier 3"]
-fn job_may_exit_before_its_release_to_spare_voter_is_written() {
+fn host_on_superseded_server_may_wait_for_stranded_grant_at_other_voter() {
     simulate(&["run", "17994500005646", "1"]);
 }
 
