@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 
-use quorate_redis::has_password_option;
+use quorate_redis::{has_password_option, has_pool_size};
 
 use super::keys::{self, CONFIG_FILE_VARIABLE, KEYS, VOTER_LISTS};
 use super::masking::{has_blanks, is_connection_string};
@@ -170,7 +170,8 @@ fn may_split_password(list: &str) -> bool {
         entries.iter().enumerate().skip(1).filter(|(_, entry)| !entry.trim().is_empty() && !is_url(entry));
     pieces.any(|(index, _)| {
         let (before, rest) = entries.split_at(index);
-        before.iter().any(|entry| has_password(entry) || has_blanks(entry))
+        has_pool_size(list)
+            || before.iter().any(|entry| has_password(entry) || has_blanks(entry))
             || rest.iter().any(|entry| entry.contains('@'))
     })
 }

@@ -2,14 +2,14 @@
 
 use std::borrow::Cow;
 
-use quorate_redis::{MASK, has_password_option};
+use quorate_redis::{MASK, has_password_option, has_pool_size};
 
 /// Masks credentials in the value of any key, because the value may be a misplaced URL. An `@` in an absolute
 /// path is not taken for credentials.
 #[must_use]
 pub fn masked(text: &str) -> Cow<'_, str> {
     let may_be_url = text.contains("://") || (text.contains('@') && !text.starts_with('/'));
-    if may_be_url || has_password_option(text) || has_password_flag(text) {
+    if may_be_url || has_password_option(text) || has_pool_size(text) || has_password_flag(text) {
         masked_url(text).into()
     } else {
         text.into()
@@ -20,7 +20,7 @@ pub fn masked(text: &str) -> Cow<'_, str> {
 /// parser does not help, because a raw `/`, `?` or `#` in a password makes the parser stop early.
 #[must_use]
 pub fn masked_url(text: &str) -> String {
-    if is_connection_string(text) || has_blanks(text) {
+    if is_connection_string(text) || has_pool_size(text) || has_blanks(text) {
         return MASK.to_owned();
     }
 

@@ -20,6 +20,13 @@ pub fn has_password_option(text: &str) -> bool {
     })
 }
 
+/// Whether `text` has Beego's form `HOST:PORT,POOL_SIZE,PASSWORD`, in which the password has no name.
+#[must_use]
+pub fn has_pool_size(text: &str) -> bool {
+    let words: Vec<_> = text.split(',').collect();
+    words.array_windows().any(|[address, size, _]| address.contains(':') && size.parse::<u32>().is_ok())
+}
+
 /// A password. It displays as [`MASK`], and cannot be serialised.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(String);

@@ -4,7 +4,7 @@
 pub const PASSWORD_MARK: &str = "zq7";
 
 /// With `{}` for the password.
-const SPELLINGS: [&str; 32] = [
+const SPELLINGS: [&str; 34] = [
     "redis://:{}@cache.invalid:6379/1",
     "rediss://app:{}@cache.invalid",
     "REDIS://:{}@cache.invalid",
@@ -23,6 +23,8 @@ const SPELLINGS: [&str; 32] = [
     "{}@cache.invalid:6379",
     "cache.invalid:6380,password={},ssl=True",
     "password={},cache.invalid:6380",
+    "cache.invalid:6379,100,{},0",
+    "tcp,cache.invalid:6379,100,{},0",
     "Host=cache.invalid;Port=6379;Pwd={}",
     "host=cache.invalid port=6379 password={}",
     "redis-cli -h cache.invalid -a {}",

@@ -4,7 +4,7 @@
 //! If a part might belong to a password, the advice shows a placeholder in capitals instead.
 
 use crate::naming::InvalidText;
-use crate::secret::has_password_option;
+use crate::secret::{has_password_option, has_pool_size};
 
 /// The longest invalid address for which a corrected URL is suggested. Enough for nine host names of maximum
 /// length.
@@ -20,7 +20,11 @@ pub(super) fn strip_quotes(text: &str) -> &str {
 /// Suggests the URL to write, if an invalid text matches the address syntax of another Redis client.
 pub(super) fn advice(text: &str) -> Option<InvalidText> {
     // A text with blanks may be a command line, whose options such as `--tls` a guess would drop.
-    if text.is_empty() || text.len() > MAX_BYTES_FOR_URL_SUGGESTION || text.contains(char::is_whitespace) {
+    if text.is_empty()
+        || text.len() > MAX_BYTES_FOR_URL_SUGGESTION
+        || text.contains(char::is_whitespace)
+        || has_pool_size(text)
+    {
         return None;
     }
 
@@ -43,6 +47,8 @@ pub(super) fn advice(text: &str) -> Option<InvalidText> {
         }
         None => Some(LikelyAddress::from_bare(text)).filter(|guess| !guess.addresses.is_empty())?,
     };
+
+    let guess = LikelyAddress { has_password: guess.has_password || has_password_option(text), ..guess };
 
     Some(InvalidText {
         rule: format!("has an unsupported format; the equivalent URL is {}", guess.url()),
@@ -252,7 +258,8 @@ mod tests {
     use crate::Endpoint;
 
     /// With `{}` for the password.
-    const SPELLINGS: [(&str, &str); 18] = [
+    const SPELLINGS: [(&str, &str); 19] = [
+        ("cache:6379?auth={}", "redis://:PASSWORD@cache:6379"),
         ("cache:6379", "redis://cache:6379"),
         ("[::1]:6379/2", "redis://[::1]:6379/2"),
         ("app:{}@cache:6379", "redis://USER:PASSWORD@cache:6379"),
