@@ -145,8 +145,10 @@ fn kernel_kills_command_when_guardian_and_elector_die() {
 /// None of them sees another one die.
 fn kill_together(pids: &[Pid]) {
     for signal in [Signal::SIGSTOP, Signal::SIGKILL] {
-        // The death of a parent may have ended it.
-        pids.iter().for_each(|&pid| _ = kill(pid, signal));
+        for &pid in pids {
+            // The death of a parent may have ended it.
+            _ = kill(pid, signal);
+        }
     }
 }
 

@@ -186,6 +186,16 @@ fn run_is_known_by_its_job_although_pod_name_is_cut() {
 
 #[test]
 #[ignore = "tier 2"]
+fn run_that_leaves_daemon_behind_is_not_repeated() {
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let job = scheduled_job(0);
+    let pod = pod_of(&fixture, &job, "a", "east", "setsid sleep 600 &");
+    assert!(run_until_released(pod.replace_argument("--pid-namespace=auto", "--children-timeout=1s")).0);
+    assert!(!run_pod(&fixture, &job, "west").0);
+}
+
+#[test]
+#[ignore = "tier 2"]
 fn pod_without_job_name_warns_and_its_run_is_still_known() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let job = scheduled_job(0);

@@ -65,7 +65,7 @@ fn only_interrupted_work_warns_and_is_flagged_in_history() {
         let led = &fixture.history()[0];
         assert_eq!(
             [&led["ended"], &led["cutOff"], &led["exitCode"]],
-            [&json!("shutdown"), &mark, &Value::Null]
+            [&json!(if on_exit == "exit" { "interrupted" } else { "shutdown" }), &mark, &Value::Null]
         );
     }
 }

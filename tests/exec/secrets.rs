@@ -201,7 +201,7 @@ fn password_of_voter_flag_is_not_in_process_list_or_environment_of_work() {
     }
     let mut urls = fixture.voters.urls();
     urls[0].1 = urls[0].1.replace("://", &format!("://:{SECRET}@"));
-    urls[1].1 += &format!("?password={SECRET}");
+    urls[1].1.extend(["?password=", SECRET]);
     let third = urls.pop().map(|(name, url)| format!("--voter={name}={url}?pass={SECRET}")).unwrap();
 
     let record = format!("env >>{}", fixture.file("variables"));

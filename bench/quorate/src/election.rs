@@ -203,6 +203,7 @@ fn settings() -> ElectionSettings {
         owner: None,
         node: None,
         revision: None,
+        job: None,
         voters: quorate_redis::VoterLists::for_names(NAMES),
         ttl: TTL,
         margins: Margins { stop_grace: TTL * 3 / 10, fence_margin: TTL / 20 },

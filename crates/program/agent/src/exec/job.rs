@@ -45,8 +45,8 @@ pub(super) fn scheduled_name(identity: &str) -> Option<String> {
     let has_job = identity.rsplit_once(JOB_SEPARATOR).is_some_and(|(_, uid)| !uid.is_empty());
     if has_job && name.is_none() {
         tracing::warn!(
-            "{JOB_NAME_VARIABLE} is not set, so this pod may repeat a completed run: run `quorate inject \
-             --reuse-values` on its CronJob"
+            "{JOB_NAME_VARIABLE} is not set, without which the pod of a CronJob may repeat a completed run: run \
+             `quorate inject --reuse-values` on the manifest"
         );
     }
     name.filter(|name| once::is_scheduled(name, clock::now().wall_us))

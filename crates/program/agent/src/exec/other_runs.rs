@@ -162,7 +162,10 @@ impl DuplicateRunDetector {
         let history = self.poll_history_task(now);
         let completed = self
             .runs_of_same_schedule(history.as_ref())
-            .find(|run| run.ended == Some(Ending::Completed))
+            // A run that has left a daemon behind is `interrupted`, although its Job is complete.
+            .find(|run| {
+                run.ended == Some(Ending::Completed) || run.ended.is_some() && run.exit_code == Some(0)
+            })
             .cloned();
         if let Some(run) = completed {
             self.state = State::Completed(Box::new(run));

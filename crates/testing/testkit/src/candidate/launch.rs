@@ -118,7 +118,7 @@ impl Launch {
     }
 
     /// Replaces the argument `before` with `after`.
-    fn replace_argument(self, before: &str, after: &str) -> Self {
+    pub fn replace_argument(self, before: &str, after: &str) -> Self {
         self.replaced(before, Some(after))
     }
 

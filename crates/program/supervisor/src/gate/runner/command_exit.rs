@@ -67,8 +67,11 @@ impl CommandExit {
         }
 
         let exited_by_itself = reason.is_none() && !was_signalled && !work.is_past_max_hold;
+        // Other hosts take a job's exit code 0 to mean that its run is done.
+        let is_undone = work.is_job_incomplete
+            || plan.rules.is_job && ended.code == 0 && work.children_stop_reason.is_some();
         let result = RunResult {
-            exit_code: (exited_by_itself && !work.is_job_incomplete).then_some(ended.code),
+            exit_code: (exited_by_itself && !is_undone).then_some(ended.code),
             cut_off: work.cut_off(plan, exited_by_itself),
         };
 
