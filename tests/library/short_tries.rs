@@ -15,7 +15,7 @@ use quorate_testkit::candidate::{
 use quorate_testkit::process::{quorate, unshare_options};
 use quorate_testkit::{ACL_RULES, Version, start};
 
-use crate::{TTL, WAIT_TIMEOUT, block_on, connect, with_timeout};
+use crate::{TTL, block_on, connect, with_timeout};
 
 const OTHER_HOST: [&str; 5] = ["--time", "--boottime=1000", "--monotonic=1000", "--fork", "--kill-child"];
 const JOB: [&str; 4] = ["--acquire-timeout", "0", "--on-exit", "exit"];
@@ -30,32 +30,12 @@ fn can_fake_other_host() -> bool {
     can
 }
 
-/// One try. It is repeated only if a busy machine made it time out, which shows nothing about the name.
 fn try_once(servers: &Servers, name: &str, ttl: Duration) -> Result<(), NotAcquired> {
-    let begun = boot_time();
-    let mut has_timed_out = false;
-    loop {
-        let tried = block_on(async {
-            let lock = connect(servers).lock(name).ttl(ttl).identity("try");
-            with_timeout(lock.try_take_explained()).await?.release().await;
-            Ok::<_, NotAcquired>(())
-        });
-
-        has_timed_out = match tried.as_ref().err().map(|refused| (&refused.error, refused.retry_in)) {
-            Some(
-                (Error::Undecided { .. } | Error::VotersMissing { .. }, _)
-                | (Error::VotersStarted { .. }, None),
-            ) => true,
-            // The try before has ended between its grants and their release.
-            Some((Error::Locked { holder: Some(holder), .. }, _)) => {
-                has_timed_out && holder.identity.as_deref() == Some("try")
-            }
-            _ => false,
-        };
-        if !has_timed_out || since(begun) >= WAIT_TIMEOUT {
-            return tried;
-        }
-    }
+    block_on(async {
+        let lock = connect(servers).lock(name).ttl(ttl).identity("try");
+        with_timeout(lock.try_take_explained()).await?.release().await;
+        Ok(())
+    })
 }
 
 fn crash(holder: Launch, servers: &Servers) {
@@ -82,7 +62,10 @@ fn logged_waits(job: Agent) -> Vec<serde_json::Value> {
 }
 
 #[test]
+#[ignore = "tier 2"]
 fn first_try_after_ttl_succeeds_on_crashed_holders_host() {
+    // A try gives the servers a fifth of that, which has to suffice on a busy machine.
+    const TTL: Duration = Duration::from_secs(20);
     let servers = Servers::warmed_up(3, TTL);
     crash(Launch::new("crashed", servers.urls(), TTL), &servers);
     std::thread::sleep(TTL);
