@@ -308,7 +308,7 @@ fn jeopardy_and_recovery_are_logged_once() {
 }
 
 #[test]
-fn command_line_password_warns_without_leaking() {
+fn command_line_password_logs_in_without_leaking() {
     let voters = Voters::warmed_up(3, TTL);
     for server in &voters.servers {
         server.command(&["ACL", "SETUSER", "shown", "on", ">s3cret", "~*", "&*", "+@all"]).unwrap();
@@ -317,10 +317,7 @@ fn command_line_password_warns_without_leaking() {
     let agent = Launch::new("one", urls, TTL).start();
     eventually("a leader", || agent.leads());
     let (_, log) = agent.terminate();
-    assert_eq!(count(&log, "--voter has a password"), 1, "{log}");
     assert!(!log.contains("s3cret"), "{log}");
-    let (_, log) = candidate("two", &voters).terminate();
-    assert_eq!(count(&log, "--voter has a password"), 0, "{log}");
 }
 
 /// Voting does not need the permission to subscribe, but handovers are slower without it.

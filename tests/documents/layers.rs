@@ -71,7 +71,7 @@ fn supervisor_is_independent_of_redis_and_runtime() {
     found.retain(|name| name.starts_with("quorate") || name == "redis");
     assert_eq!(
         Vec::from_iter(found),
-        ["quorate-host", "quorate-http", "quorate-proto", "quorate-work-contract"]
+        ["quorate-host", "quorate-http", "quorate-lifeline", "quorate-proto", "quorate-work-contract"]
     );
 }
 

@@ -277,7 +277,7 @@ fn processes_surviving_sigkill_let_set_leases_expire() {
 fn job_keeps_exit_code_when_leftover_is_killed() {
     let fixture = ExecFixture::new(LONG_TTL);
     for isolation in isolation_modes() {
-        let options = [&isolation[..], &["--on-exit", "exit"]].concat();
+        let options = [&isolation[..], &["--on-exit=exit", "--children-timeout=1s"]].concat();
         let line = format!("trap '' TERM; sleep 1000 & {WORK_SCRIPT}; rm end; exit 7");
         let one = fixture.launch("one", &options, &line).start();
         fs::write(fixture.path("end"), "").unwrap();
