@@ -161,7 +161,7 @@ fn quorate_family(pid: Pid) -> Vec<Pid> {
 #[test]
 #[ignore = "tier 2"]
 fn child_of_script_dies_when_ordinary_user_kills_quorate_by_name() {
-    // It closes all descriptors that it may have inherited, and ignores SIGIO.
+    // The child closes all descriptors that it may have inherited, and ignores SIGIO.
     let child = "bash -c 'for n in {3..255}; do eval \"exec $n>&-\"; done; trap \"\" IO; echo >>begun; exec sleep 600'";
     let script = format!("{child}; exit");
     let second_run = format!("test -e ran || exec touch ran; {script}");

@@ -64,7 +64,7 @@ fn job_whose_background_step_is_cut_off_exits_75() {
         let fixture = ExecFixture::new(LONG_TTL);
         for (limit, line, expected) in [
             ("--children-timeout=200ms", "sleep 600 &", (75, "interrupted (cut off: children)")),
-            // It has a process group of its own.
+            // `timeout` leaves the command's process group.
             ("--children-timeout=1s", "timeout 600 sleep 600 &", (75, "interrupted (cut off: children)")),
             ("--hold-at-most=2s", "sleep 600 &", (75, "interrupted (cut off: children)")),
             (

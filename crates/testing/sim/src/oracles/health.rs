@@ -58,8 +58,8 @@ impl<'a> Health<'a> {
         is_majority(self.history, |voter| self.reaches(voter, span))
     }
 
-    /// The same without the voters that have a grant which `blocks` the name. A voter that has moved for other
-    /// hosts cannot stand in for those, because its former server may be superseded.
+    /// Like [`Self::is_healthy`], without the voters that have a grant which `blocks` the name. A voter that has
+    /// moved for other hosts cannot stand in for those, because its former server may be superseded.
     pub(super) fn has_free_majority(self, name: &str, span: &Span, blocks: impl Fn(&Grant) -> bool) -> bool {
         let is_blocked = |voter| {
             self.history.grants_at(name, voter).any(|grant| overlap(&grant.span, span) && blocks(grant))
