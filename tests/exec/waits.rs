@@ -32,7 +32,9 @@ fn wait_returns_when_expected_leader_is_elected() {
     eventually("it leads", || other.leads());
     let other_term = other.term().unwrap();
     let line = format!("other {other_term}\n");
-    assert_eq!(wait_for_output(any), (Some(0), line.clone(), String::new()));
+    let (code, out, err) = wait_for_output(any);
+    assert_eq!((code, err.as_str()), (Some(0), ""));
+    assert_names_leader(&out, "other", other_term);
     assert_eq!(wait_for_output(wait(&voters, &["--leader", "other"]).spawn().unwrap()).1, line);
     let seen = format!("quorate: waiting for me to lead: other leads term {other_term}");
     let mut errors = BufReader::new(myself.stderr.take().unwrap()).lines();
@@ -42,7 +44,19 @@ fn wait_returns_when_expected_leader_is_elected() {
     let me = Launch::new("me", voters.urls().into_iter().take(3), LONG_TTL).start();
     eventually("it leads", || me.leads());
     let (code, out, _) = wait_for_output(myself);
-    assert_eq!((code, out), (Some(0), format!("me {}\n", me.term().unwrap())));
+    assert_eq!(code, Some(0));
+    assert_names_leader(&out, "me", me.term().unwrap());
+}
+
+/// The voters show an attempt as a leader. If it times out, the candidate is elected with a later term.
+#[track_caller]
+fn assert_names_leader(output: &str, identity: &str, elected_term: u64) {
+    let (name, term) = output.trim_end().split_once(' ').unwrap();
+    assert_eq!(name, identity);
+    assert!(
+        (elected_term - 60_000..=elected_term).contains(&term.parse().unwrap()),
+        "{term}, {elected_term}"
+    );
 }
 
 #[test]
