@@ -79,12 +79,9 @@ impl VoterClock {
     }
 }
 
-/// Whether the median of the voters' clocks has run ahead of this leader's clocks since the last round of
-/// polls.
+/// Whether the clocks of a quorum of voters have run ahead of this leader's clocks since the last round of polls.
 pub(super) fn voters_ran_ahead(voters: &Voters) -> bool {
-    let compared = voters.matching(|tracked| tracked.clock.ran_ahead_by.is_some());
-    let ahead = voters.matching(|tracked| tracked.clock.ran_ahead());
-    voters.list().is_quorum(compared) && ahead.len() * 2 > compared.len()
+    voters.list().is_quorum(voters.matching(|tracked| tracked.clock.ran_ahead()))
 }
 
 /// Whether the wall clock and the boot clock have diverged since `before`.

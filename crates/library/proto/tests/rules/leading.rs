@@ -196,6 +196,16 @@ fn clock_step_at_one_voter_keeps_leader() {
 }
 
 #[test]
+fn clock_steps_at_two_of_five_voters_keep_leader() {
+    let mut sim = Simulator::with_leader(5, 1, Mutation::none());
+    sim.set_links(0, [3, 4], Link::Refused);
+    sim.advance(TTL);
+    sim.servers[..2].iter_mut().for_each(|server| server.time_us += 60_000_000);
+    sim.advance(3 * TTL);
+    assert!(sim.leads(0) && sim.end_reasons(0).is_empty());
+}
+
+#[test]
 fn leader_stops_counting_voter_whose_last_renewal_expired() {
     let mut sim = Simulator::with_leader(5, 1, Mutation::none());
     sim.set_links(0, [4], Link::Cut);

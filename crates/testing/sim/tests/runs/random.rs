@@ -125,6 +125,12 @@ fn rollout_gets_time_to_settle_after_kills_during_very_late_move() {
 
 #[test]
 #[ignore = "tier 3"]
+fn clock_steps_at_minority_of_voters_keep_new_lease() {
+    simulate(&["run", "17994600000237", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
