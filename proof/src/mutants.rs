@@ -50,6 +50,9 @@ pub fn variant(bug: Bug) -> Option<Variant> {
         Bug::OwnTtlObserved => Some(Variant::OwnTtlObserved),
         Bug::ReleaseNotChecked => Some(Variant::ReleaseNotChecked),
         Bug::QuorumOfHalf => Some(Variant::QuorumOfHalf),
+        Bug::HeldNameTakenAsFree => Some(Variant::HeldNameTakenAsFree),
+        Bug::FreeTermNotCompared => Some(Variant::FreeTermNotCompared),
+        Bug::FreeTermCut => Some(Variant::FreeTermCut),
         _ => None,
     }
 }

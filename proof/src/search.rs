@@ -1,5 +1,5 @@
 //! Exhaustive search: every order in which messages, amnesias and decisions can follow each other, on three
-//! voters.
+//! voters or on one.
 //!
 //! Voters are the product's own: [`VoterModel`](quorate_fakes::VoterModel) handles requests, and is part of
 //! the state. The rules for candidates (protocol.md §4) are written again in `rules.rs` and `effects.rs`,
@@ -13,6 +13,9 @@
 //! leader may act here after its validity, like one whose clock has stopped.
 //!
 //! There are no lease keys: each is gone as soon as it was set.
+//!
+//! A grant for the reason *free* compares no version, so it may also arrive any number of times. The clocks that
+//! suggest and cut its term may show anything.
 //!
 //! Left to the simulation: resets (they rely on clocks and on the double collect), marks, clearing up, rolled
 //! back memories, replicas, foreign keys, and other names in the same memory, except for the refusals and
@@ -64,7 +67,11 @@ impl fmt::Display for Ttl {
 
 /// The size of a search: two attempts to be elected, and the following.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent features of a search")]
 pub struct Bounds {
+    /// Whether there is one voter instead of three. Its grant elects without a confirm, and its reset after a loss
+    /// of data is assumed to give a floor above all terms.
+    pub single_voter: bool,
     /// The ttl of each attempt, in the order of their beginning.
     pub ttls: [Ttl; 2],
     /// How often voters lose their data, 2 at most.
@@ -74,23 +81,44 @@ pub struct Bounds {
     /// Whether there are release notifications, true and false. An attempt may then ask each voter at another
     /// time.
     pub notifications: bool,
+    /// Whether attempts may skip the poll, and ask for the name as *free*.
+    pub free: bool,
     /// How many states to search at most.
     pub max_states: usize,
 }
 
 impl Bounds {
     /// All that is searched to the end: takes minutes.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 11] = [
         Self::whole([Ttl::Short, Ttl::Short], 1, true),
         Self::whole([Ttl::Long, Ttl::Short], 1, true),
         Self::whole([Ttl::Short, Ttl::Long], 1, true),
         Self::whole([Ttl::Short, Ttl::Short], 2, false),
         Self::whole([Ttl::Long, Ttl::Short], 2, false),
         Self::whole([Ttl::Short, Ttl::Long], 2, false),
+        Self { free: true, ..Self::whole([Ttl::Long, Ttl::Short], 0, true) },
+        Self { free: true, ..Self::whole([Ttl::Short, Ttl::Short], 1, false) },
+        Self::single([Ttl::Short, Ttl::Short], 2),
+        // A single voter that loses its data may forget the longer ttl, which is a stated limit.
+        Self::single([Ttl::Long, Ttl::Short], 0),
+        Self::single([Ttl::Short, Ttl::Long], 0),
     ];
 
     const fn whole(ttls: [Ttl; 2], amnesias: u8, notifications: bool) -> Self {
-        Self { ttls, amnesias, heals: true, notifications, max_states: usize::MAX }
+        Self {
+            single_voter: false,
+            ttls,
+            amnesias,
+            heals: true,
+            notifications,
+            free: false,
+            max_states: usize::MAX,
+        }
+    }
+
+    /// A leader's recovery at a single voter has a model for Spin.
+    const fn single(ttls: [Ttl; 2], amnesias: u8) -> Self {
+        Self { single_voter: true, heals: false, free: true, ..Self::whole(ttls, amnesias, true) }
     }
 }
 
@@ -98,14 +126,19 @@ impl fmt::Display for Bounds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [first, second] = self.ttls;
         write!(f, "ttls {first} and {second}, losses of data: {}", self.amnesias)?;
-        if self.notifications { write!(f, ", false notifications") } else { Ok(()) }
+        let features = [
+            (self.single_voter, "one voter"),
+            (self.notifications, "false notifications"),
+            (self.free, "grants without a poll"),
+        ];
+        features.iter().filter(|(is_on, _)| *is_on).try_for_each(|(_, words)| write!(f, ", {words}"))
     }
 }
 
 /// What a search found.
 #[derive(Debug)]
 pub struct SearchResult {
-    /// Different states in which a leadership can still be completed; equivalent ones count once.
+    /// Different states in which a promise can still break; equivalent ones count once.
     pub states: usize,
     /// How many steps lead to the furthest of them.
     pub depth: usize,
@@ -144,12 +177,12 @@ impl fmt::Display for SearchResult {
 /// with its depth, the states so far, and how many of them are new.
 pub fn search(variant: Variant, bounds: Bounds, progress: impl FnMut(usize, usize, usize)) -> SearchResult {
     let mut rules = Rules::new(variant, bounds);
-    let initial = State::initial(&mut rules.voters).canonical();
+    let initial = rules.initial_state().canonical();
     let (found, broken) = breadth_first(initial, bounds.max_states, progress, |packed, successors| {
         let mut broken = None;
         rules.for_each_step(&State::unpacked(packed), |_, next, breaks| {
             broken = broken.or(breaks);
-            if next.may_complete() {
+            if next.may_break() {
                 successors.push(next.canonical());
             }
         });

@@ -1,4 +1,4 @@
-//! Every order of events on three voters: where a rule is left out, the search finds how a promise breaks;
+//! Every order of events on three voters and on one: where a rule is left out, the search finds how a promise breaks;
 //! with all rules it finds nothing. `cargo proof exhaustive` adds the searches with two losses of data.
 
 use quorate_proof::search::{Bounds, Ttl, Variant, change, search};
@@ -25,8 +25,8 @@ fn ttl_and_notification_bugs_need_wider_search_bounds() {
 }
 
 #[test]
-fn search_finds_no_violation_with_one_data_loss() {
-    for bounds in Bounds::ALL.into_iter().filter(|bounds| bounds.amnesias == 1) {
+fn search_finds_no_violation_with_one_data_loss_or_one_voter() {
+    for bounds in Bounds::ALL.into_iter().filter(|bounds| bounds.amnesias <= 1 || bounds.single_voter) {
         let found = search(Variant::Whole, bounds, |_, _, _| {});
         println!("{bounds}: {found}");
         assert!(found.is_complete);

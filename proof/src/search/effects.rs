@@ -1,6 +1,6 @@
 //! How each step changes a state, and which promise it breaks.
 
-use super::rules::{AttemptIndex, QUORUM, Rules, Step, Term};
+use super::rules::{AttemptIndex, Rules, Step, Term, present_voters};
 use super::state::{
     AttemptState, Grant, ObservedTerms, Phase, State, VOTERS, VoterBits, members, name, others, set,
 };
@@ -14,13 +14,22 @@ impl Rules {
         match step {
             Step::Begins(attempt, asked, proposed_term) => self.begin(state, attempt, asked, proposed_term),
             Step::AsksMore(attempt, voter) => self.request_grant(state, attempt, voter),
+            Step::BeginsFree(attempt, proposed_term) => {
+                self.begin(state, attempt, 0, proposed_term);
+                state.attempts[attempt].asked_as_free = present_voters(state);
+                state.attempts[attempt].is_free = true;
+            }
+            Step::AsksAsFree(attempt, voter) => state.attempts[attempt].asked_as_free |= 1 << voter,
+            Step::WaitsFor(attempt, voter) => self.wait_for(state, voter, attempt),
             Step::GrantArrives(attempt, voter) => {
-                let granted = self.send_request(
-                    state,
-                    voter,
-                    ModelRequest::Grant(attempt, state.attempts[attempt].proposed_term),
-                );
-                state.attempts[attempt].record_grant(voter, granted);
+                self.grant(state, attempt, voter, state.attempts[attempt].proposed_term);
+            }
+            Step::CutGrantArrives(attempt, voter) => self.grant(state, attempt, voter, 0),
+            Step::FreeGrantArrives(attempt, voter) => {
+                return self.grant_as_free(state, attempt, voter, ModelRequest::FreeGrant);
+            }
+            Step::EarlyFreeGrantArrives(attempt, voter) => {
+                return self.grant_as_free(state, attempt, voter, ModelRequest::EarlyFreeGrant);
             }
             Step::NotifiedGrantArrives(attempt, voter) => {
                 let ask = ModelRequest::NotifiedGrant(attempt, state.attempts[attempt].proposed_term);
@@ -53,6 +62,7 @@ impl Rules {
             Step::Forgets(voter) => {
                 state.amnesias += 1;
                 state.told[voter] = [ObservedTerms::default(); VOTERS];
+                state.attempts.iter_mut().for_each(|attempt| attempt.asked_as_free &= !(1 << voter));
                 self.send_request(state, voter, ModelRequest::Forget);
             }
             Step::Joins(voter, floor, ttl) => {
@@ -78,6 +88,7 @@ impl Rules {
             Step::SendsAdoptWithFloor(attempt, voter) => {
                 let floor = self.largest_term(state) + 1;
                 self.send_adopt(state, attempt, voter, floor);
+                state.attempts[attempt].has_forced_adoption = state.attempts[attempt].is_free;
             }
             Step::AdoptArrives(attempt, voter) => self.adopt(state, attempt, voter),
         }
@@ -111,6 +122,29 @@ impl Rules {
         state.attempts[attempt].grants[voter] = Grant::UnderWay;
     }
 
+    fn grant(&mut self, state: &mut State, attempt: AttemptIndex, voter: usize, suggestion: Term) {
+        let granted = self.send_request(state, voter, ModelRequest::Grant(attempt, suggestion));
+        state.attempts[attempt].record_grant(voter, granted);
+    }
+
+    /// The request stays under way, as a duplicate. The attempt counts the first grant.
+    fn grant_as_free(
+        &mut self,
+        state: &mut State,
+        attempt: AttemptIndex,
+        voter: usize,
+        request: fn(AttemptIndex, Term) -> ModelRequest,
+    ) -> Option<Invariant> {
+        let term =
+            self.send_request(state, voter, request(attempt, state.attempts[attempt].proposed_term))?;
+        if !matches!(state.attempts[attempt].grants[voter], Grant::Granted(_)) {
+            state.attempts[attempt].record_grant(voter, Some(term));
+        }
+        let held = set(|voter| self.holds(state, attempt, voter));
+        let is_zombie = state.is_superseded(attempt) && held.count_ones() >= self.majority();
+        (is_zombie && self.variant.checks(Invariant::NoZombie)).then_some(Invariant::NoZombie)
+    }
+
     /// A candidate that takes a voter from another one has watched it for O of a ttl; one that takes a voter
     /// that lost its data has waited for O of a ttl since then. By then every validity of at most that ttl is
     /// over that relies on the voter's last acknowledgement, and so is the time of such an attempt that was
@@ -142,14 +176,11 @@ impl Rules {
         quorum: VoterBits,
     ) -> Option<Invariant> {
         let now = &mut state.attempts[attempt];
-        let granted = |voter: usize| match now.grants[voter] {
-            Grant::Granted(term) => term,
-            _ => 0,
-        };
+        let granted = |voter| now.granted_term(voter);
         let term = members(quorum).map(granted).max().unwrap_or_default();
         let agreed = members(quorum).all(|voter| granted(voter) == term);
         (now.electors, now.term) = (quorum, term);
-        if agreed && !self.variant.verifies() {
+        if agreed && !self.verifies() {
             return self.complete(state, attempt);
         }
         now.phase = if agreed { Phase::Verifying } else { Phase::Raising };
@@ -158,7 +189,7 @@ impl Rules {
 
     fn end_round(&mut self, state: &mut State, attempt: AttemptIndex) -> Option<Invariant> {
         let now = &mut state.attempts[attempt];
-        if now.phase == Phase::Raising && self.variant.verifies() {
+        if now.phase == Phase::Raising && self.verifies() {
             (now.phase, now.confirmed) = (Phase::Verifying, 0);
             return None;
         }
@@ -197,7 +228,7 @@ impl Rules {
         let kept = set(|voter| self.holds(state, attempt, voter) || now.grants[voter] == Grant::UnderWay);
         let broken = [
             (Invariant::Order, is_repeated || (is_refused && now.after != 0)),
-            (Invariant::NoZombie, is_refused && kept.count_ones() >= QUORUM),
+            (Invariant::NoZombie, is_refused && kept.count_ones() >= self.majority()),
             (Invariant::Exclusion, now.believes && other.believes),
         ];
         broken
@@ -239,7 +270,7 @@ impl Rules {
             now.fresh |= place;
         }
         now.renewal.1 |= place & now.renewal.0;
-        if now.believes && now.renewal.1.count_ones() >= QUORUM {
+        if now.believes && now.renewal.1.count_ones() >= self.majority() {
             now.support = now.renewal.1;
         }
     }
@@ -268,6 +299,14 @@ impl Rules {
 }
 
 impl AttemptState {
+    /// 0 if the voter has not granted.
+    pub(super) fn granted_term(&self, voter: usize) -> Term {
+        match self.grants[voter] {
+            Grant::Granted(term) => term,
+            _ => 0,
+        }
+    }
+
     /// A voter has granted with this term, or refused.
     fn record_grant(&mut self, voter: usize, granted: Option<Term>) {
         self.grants[voter] = match granted {
@@ -281,10 +320,11 @@ impl AttemptState {
 
     /// Ends the attempt or leadership. Messages under way stay under way.
     fn give_up(&mut self) {
-        let Self { grants, adopts, term, was_complete, after, proposed_term, .. } = *self;
-        let in_flight = grants.contains(&Grant::UnderWay);
+        let Self { grants, adopts, term, was_complete, after, proposed_term, asked_as_free, .. } = *self;
+        let in_flight = self.has_grants_under_way();
         *self = Self {
             phase: Phase::Over,
+            asked_as_free,
             adopts,
             was_complete,
             after: if was_complete { after } else { 0 },

@@ -1,7 +1,7 @@
 //! A counterexample for people.
 
-use super::rules::{Rules, Step};
-use super::state::{AttemptState, Grant, Packed, Phase, State, VOTERS, VoterBits};
+use super::rules::{Rules, Step, present_voters};
+use super::state::{AttemptState, Grant, Packed, Phase, State, VOTERS, VoterBits, members};
 use super::voters::{RecordState, View};
 use crate::invariants::Invariant;
 
@@ -10,10 +10,16 @@ use crate::invariants::Invariant;
 /// States are stored without the names of voters. So each step is found again: one that leads to the next
 /// state, whatever the names are.
 pub(super) fn path(rules: &mut Rules, states: &[Packed], promise: Invariant) -> Vec<String> {
-    let mut state = State::initial(&mut rules.voters);
+    let mut state = rules.initial_state();
     let mut lines = Vec::new();
-    for &wanted in states.iter().skip(1) {
-        let Some((step, next)) = step_to(rules, &state, |next, _| next.canonical() == wanted) else { break };
+    for &[stored, wanted] in states.array_windows() {
+        let is_wanted = |next: &State, _| next.canonical() == wanted;
+        // More steps can follow from a stored state than from some of those that it stands for.
+        if step_to(rules, &state, is_wanted).is_none() {
+            state = State::unpacked(stored);
+            lines.push("(from here on, the voters may have other names)".to_owned());
+        }
+        let Some((step, next)) = step_to(rules, &state, is_wanted) else { break };
         lines.push(line(rules, &state, step, &next));
         state = next;
     }
@@ -40,7 +46,7 @@ fn step_to(
 
 fn line(rules: &Rules, before: &State, step: Step, after: &State) -> String {
     let what = words(rules, before, step, after);
-    let voters: Vec<_> = (0..VOTERS).map(|voter| shown(rules, after, voter)).collect();
+    let voters: Vec<_> = members(present_voters(after)).map(|voter| shown(rules, after, voter)).collect();
     format!("{what:<72} {}", voters.join("  "))
 }
 
@@ -62,6 +68,17 @@ fn words(rules: &Rules, before: &State, step: Step, after: &State) -> String {
         }
         Step::AsksMore(attempt, voter) => {
             format!("{} asks {} for a grant, too", letter(attempt), name(voter))
+        }
+        Step::BeginsFree(attempt, term) => {
+            format!("{} asks all voters as free, term {term}", letter(attempt))
+        }
+        Step::AsksAsFree(attempt, voter) => format!("{} asks {} as free", letter(attempt), name(voter)),
+        Step::WaitsFor(_, voter) => format!("{} is old enough", name(voter)),
+        Step::FreeGrantArrives(attempt, voter) => {
+            format!("{} grants {} as free", name(voter), letter(attempt))
+        }
+        Step::CutGrantArrives(attempt, voter) | Step::EarlyFreeGrantArrives(attempt, voter) => {
+            format!("{} cuts the suggestion, and grants {}", name(voter), letter(attempt))
         }
         Step::GrantArrives(attempt, voter) => {
             let granted = matches!(after.attempts[attempt].grants[voter], Grant::Granted(_));

@@ -2,7 +2,7 @@
 //! state.
 
 use super::state::{Grant, ObservedTerms, Phase, State, VOTERS, VoterBits, members, others, set};
-use super::voters::{RecordState, View, Voters};
+use super::voters::{ABSENT, RecordState, View, Voters};
 use super::{Bounds, Ttl, Variant};
 use crate::invariants::Invariant;
 
@@ -11,17 +11,29 @@ pub(super) type AttemptIndex = usize;
 /// A term; those of a search are small.
 pub(super) type Term = u8;
 
-/// A majority of three.
-pub(super) const QUORUM: u32 = 2;
+/// The largest term that the first attempt suggests without a poll. It leaves room for a cut term and another
+/// leader's below it. The second attempt may suggest one more.
+const MAX_SUGGESTION: Term = 3;
 
 /// One thing that happens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     /// The attempt asks these voters, and proposes this term.
     Begins(AttemptIndex, VoterBits, Term),
+    /// The attempt asks all voters as *free*, and suggests this term.
+    BeginsFree(AttemptIndex, Term),
     /// It asks one more.
     AsksMore(AttemptIndex, usize),
+    /// It has learnt of a voter's new instance, and asks that as *free*.
+    AsksAsFree(AttemptIndex, usize),
+    /// Some candidate with this attempt's ttl has waited until a memory is old enough.
+    WaitsFor(AttemptIndex, usize),
     GrantArrives(AttemptIndex, usize),
+    /// The voter cuts the suggestion, and grants its own next term.
+    CutGrantArrives(AttemptIndex, usize),
+    FreeGrantArrives(AttemptIndex, usize),
+    /// The same while the voter's clock is behind the suggestion.
+    EarlyFreeGrantArrives(AttemptIndex, usize),
     /// A false notification names the voter's present version, and the attempt's grant arrives. A true one
     /// says no more than a poll.
     NotifiedGrantArrives(AttemptIndex, usize),
@@ -64,6 +76,12 @@ impl Rules {
         Self { voters: Voters::new(bounds.ttls, variant.planted()), variant, bounds }
     }
 
+    /// The name is free at all voters.
+    pub(super) fn initial_state(&mut self) -> State {
+        let free = self.voters.free();
+        State::initial(if self.bounds.single_voter { [free, ABSENT, ABSENT] } else { [free; VOTERS] })
+    }
+
     /// Calls `visit` with every step that is possible, the state it leads to, and the promise that it breaks.
     pub(super) fn for_each_step(
         &mut self,
@@ -84,8 +102,11 @@ impl Rules {
         for attempt in 0..state.attempts.len() {
             self.possible_of_attempt(state, attempt, &mut steps);
             self.possible_without_basis(state, attempt, &mut steps);
+            if self.bounds.free {
+                self.possible_without_poll(state, attempt, &mut steps);
+            }
         }
-        for voter in 0..VOTERS {
+        for voter in members(present_voters(state)) {
             if state.amnesias < self.bounds.amnesias {
                 steps.push(Step::Forgets(voter));
             }
@@ -100,6 +121,11 @@ impl Rules {
     /// data. The sender may be a third candidate, which knows no other ttl. A longer ttl than the shortest
     /// would only end more validities.
     fn possible_joins(&self, state: &State, voter: usize, steps: &mut Vec<Step>) {
+        if self.bounds.single_voter {
+            let granted = state.attempts.iter().map(|attempt| attempt.granted_term(voter));
+            let floor = granted.fold(self.largest_term(state), Term::max);
+            return steps.push(Step::Joins(voter, floor, Ttl::Short));
+        }
         let [one, other] = others(voter).map(|other| state.told[voter][other]);
         let is_passed_on = self.variant != Variant::LongestTtlNotPassedOn;
         let ttl = if is_passed_on { one.shortest_ttl().max(other.shortest_ttl()) } else { Ttl::Short };
@@ -126,9 +152,39 @@ impl Rules {
         }
     }
 
+    /// Rule 3, *free*. A leader's late grants rely on what it knew before the verification, so they are among
+    /// those that the attempt has sent.
+    fn possible_without_poll(&self, state: &State, attempt: AttemptIndex, steps: &mut Vec<Step>) {
+        let now = &state.attempts[attempt];
+        if may_begin(state, attempt) {
+            let largest = MAX_SUGGESTION + Term::from(attempt > 0);
+            steps.extend((1..=largest).map(|term| Step::BeginsFree(attempt, term)));
+        }
+        for voter in members(present_voters(state)) {
+            if matches!(self.record(state, voter, attempt), RecordState::Young(_)) {
+                steps.push(Step::WaitsFor(attempt, voter));
+            }
+            if now.asked_as_free & (1 << voter) != 0 {
+                steps.extend([
+                    Step::FreeGrantArrives(attempt, voter),
+                    Step::EarlyFreeGrantArrives(attempt, voter),
+                ]);
+            } else if now.is_free && matches!(now.phase, Phase::Granting | Phase::Raising) {
+                steps.push(Step::AsksAsFree(attempt, voter));
+            }
+            if now.is_free && self.may_request_more_grants(state, attempt, voter) {
+                steps.push(Step::AsksMore(attempt, voter));
+            }
+            if now.is_free && now.grants[voter] == Grant::UnderWay {
+                steps.push(Step::CutGrantArrives(attempt, voter));
+            }
+        }
+    }
+
     fn may_request_more_grants(&self, state: &State, attempt: AttemptIndex, voter: usize) -> bool {
         let now = &state.attempts[attempt];
         matches!(now.phase, Phase::Granting | Phase::Leading)
+            && (!now.is_free || self.variant == Variant::ReasonsMixed && now.phase == Phase::Granting)
             && now.grants[voter] == Grant::NotAsked
             && self.is_eligible(state, voter, attempt)
     }
@@ -158,10 +214,10 @@ impl Rules {
             }
             Phase::Leading => self.possible_of_leader(state, attempt, steps),
             Phase::Over => {
-                // A release matters only if a request compares the voter: the next candidate has waited
-                // anyway.
-                let held = (0..VOTERS)
-                    .filter(|&voter| self.holds(state, attempt, voter) && state.is_being_compared(voter));
+                // With polls, a release matters only if a request compares the voter: the next candidate has
+                // waited anyway.
+                let matters = |voter| self.bounds.free || state.is_being_compared(voter);
+                let held = (0..VOTERS).filter(|&voter| self.holds(state, attempt, voter) && matters(voter));
                 steps.extend(held.map(|voter| Step::ReleaseArrives(attempt, voter)));
             }
         }
@@ -177,10 +233,9 @@ impl Rules {
         steps.extend(adopts.map(|voter| Step::AdoptArrives(attempt, voter)));
     }
 
-    /// Attempts begin in the order of their numbers. A candidate may know larger terms than the voters that
-    /// it asks.
+    /// A candidate may know larger terms than the voters that it asks.
     fn possible_attempt_starts(&self, state: &State, attempt: AttemptIndex, steps: &mut Vec<Step>) {
-        if attempt > 0 && state.attempts[attempt - 1].phase == Phase::Idle {
+        if !may_begin(state, attempt) {
             return;
         }
         let eligible = set(|voter| self.is_eligible(state, voter, attempt));
@@ -225,7 +280,7 @@ impl Rules {
             if usize::from(now.target) != other + 1 {
                 let confirming = (0..VOTERS).filter(holds);
                 steps.extend(confirming.map(|voter| Step::LeaderSeesAndConfirms(attempt, other, voter)));
-            } else if now.fresh.count_ones() >= QUORUM
+            } else if now.fresh.count_ones() >= self.majority()
                 && (is_joining || self.is_eligible(state, other, attempt))
             {
                 steps.push(Step::SendsAdopt(attempt));
@@ -260,6 +315,24 @@ impl Rules {
     }
 
     fn quorum(&self) -> u32 {
-        if self.variant == Variant::QuorumOfHalf { 1 } else { QUORUM }
+        if self.variant == Variant::QuorumOfHalf { 1 } else { self.majority() }
     }
+
+    pub(super) fn majority(&self) -> u32 {
+        if self.bounds.single_voter { 1 } else { 2 }
+    }
+
+    /// Rule 5.
+    pub(super) fn verifies(&self) -> bool {
+        !self.bounds.single_voter && !matches!(self.variant, Variant::NoVerify | Variant::TtlNotVerified)
+    }
+}
+
+pub(super) fn present_voters(state: &State) -> VoterBits {
+    set(|voter| state.voters[voter] != ABSENT)
+}
+
+/// Attempts begin in the order of their numbers.
+fn may_begin(state: &State, attempt: AttemptIndex) -> bool {
+    state.attempts.iter().position(|one| one.phase == Phase::Idle) == Some(attempt)
 }

@@ -2,7 +2,7 @@
 
 use super::Ttl;
 use super::rules::Term;
-use super::voters::{VoterId, Voters};
+use super::voters::VoterId;
 
 /// The number of voters in the search.
 pub(super) const VOTERS: usize = 3;
@@ -72,10 +72,15 @@ pub(super) enum Grant {
 
 /// An attempt to be elected, and the leadership that follows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts, each packed into a bit")]
 pub(super) struct AttemptState {
     pub(super) phase: Phase,
     pub(super) proposed_term: Term,
     pub(super) grants: [Grant; VOTERS],
+    /// Whether the attempt has begun without a poll.
+    pub(super) is_free: bool,
+    /// The voters that it has asked as *free* since they last lost their data.
+    pub(super) asked_as_free: VoterBits,
     /// W.
     pub(super) electors: VoterBits,
     /// M; kept after the end of a complete leadership.
@@ -99,6 +104,8 @@ pub(super) struct AttemptState {
     pub(super) fresh: VoterBits,
     /// Adopts under way, with their terms plus 1, to voters that have not changed.
     pub(super) adopts: [Term; VOTERS],
+    /// Whether a leader that began without a poll has sent an adopt with a floor.
+    pub(super) has_forced_adoption: bool,
     /// Which attempts were complete when this began.
     pub(super) after: VoterBits,
 }
@@ -126,19 +133,28 @@ impl Grant {
 }
 
 impl State {
-    /// Three voters at which the name is free.
-    pub(super) fn initial(voters: &mut Voters) -> Self {
+    pub(super) fn initial(voters: [VoterId; VOTERS]) -> Self {
         Self {
-            voters: [voters.free(); VOTERS],
+            voters,
             attempts: [AttemptState::default(); MAX_ATTEMPTS],
             told: [[ObservedTerms::default(); VOTERS]; VOTERS],
             amnesias: 0,
         }
     }
 
-    /// Whether a leadership can still be completed: that is where promises break.
-    pub(super) fn may_complete(&self) -> bool {
+    /// Whether a promise can still break: when a leadership is completed, or when a superseded leader's grant
+    /// arrives that compares no version.
+    pub(super) fn may_break(&self) -> bool {
         !self.attempts.iter().all(AttemptState::is_decided)
+            || (0..MAX_ATTEMPTS)
+                .any(|attempt| self.is_superseded(attempt) && self.attempts[attempt].asked_as_free != 0)
+    }
+
+    /// Whether this attempt goes on leading, although the other one was elected with a larger term. After an
+    /// adopt with a floor, that may be a stated limit: the other one's clock has stopped.
+    pub(super) fn is_superseded(&self, attempt: usize) -> bool {
+        let (now, other) = (&self.attempts[attempt], &self.attempts[1 - attempt]);
+        now.phase == Phase::Leading && !now.has_forced_adoption && other.was_complete && other.term > now.term
     }
 
     /// The state that is stored for all equivalent ones: those that differ only in the names of voters, or in
@@ -206,6 +222,7 @@ impl State {
                 now.renewal.0,
                 now.renewal.1,
                 now.fresh,
+                now.asked_as_free,
             ] {
                 put((set >> voter) & 1, 1);
             }
@@ -243,6 +260,7 @@ impl State {
             attempt.ledger = bits(old.ledger);
             attempt.renewal = (bits(old.renewal.0), bits(old.renewal.1));
             attempt.fresh = bits(old.fresh);
+            attempt.asked_as_free = bits(old.asked_as_free);
             attempt.target = name(old.target);
         }
         renamed.told = order.map(|voter| order.map(|other| self.told[voter][other]));
@@ -286,11 +304,14 @@ impl AttemptState {
         matches!(self.phase, Phase::Leading | Phase::Over)
     }
 
+    pub(super) fn has_grants_under_way(&self) -> bool {
+        self.grants.contains(&Grant::UnderWay) || self.asked_as_free != 0
+    }
+
     /// Clears what no further step reads.
     fn settle(&mut self) {
-        let is_under_way = self.grants.contains(&Grant::UnderWay);
-        let may_ask = self.phase != Phase::Over && self.grants.contains(&Grant::NotAsked);
-        if !is_under_way && !may_ask {
+        let may_ask = self.phase != Phase::Over && (self.is_free || self.grants.contains(&Grant::NotAsked));
+        if !self.has_grants_under_way() && !may_ask {
             self.proposed_term = 0;
         }
         if matches!(self.phase, Phase::Raising | Phase::Verifying) {
@@ -329,11 +350,12 @@ impl AttemptState {
             self.renewal.1,
             self.fresh,
             self.after,
+            self.asked_as_free,
         ] {
             packer.put(bits.into(), 3);
         }
         packer.put(self.target.into(), 2);
-        for flag in [self.was_complete, self.expired, self.believes] {
+        for flag in [self.was_complete, self.expired, self.believes, self.is_free, self.has_forced_adoption] {
             packer.put(flag.into(), 1);
         }
     }
@@ -360,17 +382,21 @@ impl AttemptState {
         }
         let adopts = [(); VOTERS].map(|()| packer.small(4));
         let term = packer.small(4);
-        let [electors, confirmed, support, ledger, taken, acknowledged, fresh, after] =
-            [(); 8].map(|()| packer.small(3));
+        let [electors, confirmed, support, ledger, taken, acknowledged, fresh, after, asked_as_free] =
+            [(); 9].map(|()| packer.small(3));
         let target = packer.small(2);
         let was_complete = packer.flag();
         let expired = packer.flag();
         let believes = packer.flag();
+        let is_free = packer.flag();
+        let has_forced_adoption = packer.flag();
 
         Self {
             phase,
             proposed_term,
             grants,
+            is_free,
+            asked_as_free,
             electors,
             term,
             was_complete,
@@ -383,6 +409,7 @@ impl AttemptState {
             target,
             fresh,
             adopts,
+            has_forced_adoption,
             after,
         }
     }

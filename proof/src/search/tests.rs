@@ -47,18 +47,19 @@ fn at_least(state: Packed) -> impl Iterator<Item = Packed> {
 #[test]
 fn canonical_state_preserves_successors_and_violations() {
     let whole = Bounds::ALL.map(|bounds| (Variant::Whole, bounds));
-    let broken = Variant::BROKEN.map(|variant| (variant, Bounds { heals: true, ..variant.bounds() }));
+    let broken = Variant::BROKEN
+        .map(|variant| (variant, Bounds { heals: !variant.bounds().single_voter, ..variant.bounds() }));
     for (variant, bounds) in whole.into_iter().chain(broken) {
         let mut rules = Rules::new(variant, bounds);
         let mut rng = Rng::of_seed(1);
         for _ in 0..400 {
-            let mut state = State::initial(&mut rules.voters);
+            let mut state = rules.initial_state();
             for _ in 0..80 {
                 let after = successors(&mut rules, &state);
                 let kept = State::unpacked(state.canonical());
                 let after_kept = successors(&mut rules, &kept);
 
-                let may_break = state.may_complete();
+                let may_break = state.may_break();
                 let missing = after.iter().find(|(there, breaks)| {
                     !at_least(*there).any(|more| after_kept.contains(&(more, *breaks)))
                 });

@@ -33,11 +33,19 @@ pub enum Variant {
     ReleaseNotChecked,
     /// A quorum of one.
     QuorumOfHalf,
+    /// *Free* takes a record that is held.
+    HeldNameTakenAsFree,
+    /// *Free* takes any released name, whatever its term is.
+    FreeTermNotCompared,
+    /// *Free* accepts a suggestion that it has to cut.
+    FreeTermCut,
+    /// An attempt asks some voters as *free*, and others after a poll.
+    ReasonsMixed,
 }
 
 impl Variant {
     /// Those in which the search must find a broken promise.
-    pub const BROKEN: [Self; 11] = [
+    pub const BROKEN: [Self; 15] = [
         Self::NoVerify,
         Self::TtlNotVerified,
         Self::EarlyReseedReads,
@@ -49,6 +57,10 @@ impl Variant {
         Self::OwnTtlObserved,
         Self::ReleaseNotChecked,
         Self::QuorumOfHalf,
+        Self::HeldNameTakenAsFree,
+        Self::FreeTermNotCompared,
+        Self::FreeTermCut,
+        Self::ReasonsMixed,
     ];
 
     /// In words.
@@ -67,6 +79,10 @@ impl Variant {
             Self::OwnTtlObserved => "watching for O of the candidate's ttl",
             Self::ReleaseNotChecked => "a notified release that the voter does not check",
             Self::QuorumOfHalf => "a quorum of one of three",
+            Self::HeldNameTakenAsFree => "a held name granted as free",
+            Self::FreeTermNotCompared => "any released name granted as free",
+            Self::FreeTermCut => "a cut suggestion granted as free",
+            Self::ReasonsMixed => "grants with and without a poll in one attempt",
         }
     }
 
@@ -74,10 +90,12 @@ impl Variant {
     #[must_use]
     pub fn bounds(self) -> Bounds {
         let min = Bounds {
+            single_voter: false,
             ttls: [Ttl::Short; 2],
             amnesias: 0,
             heals: false,
             notifications: false,
+            free: false,
             max_states: 20_000_000,
         };
         let ttls = [Ttl::Long, Ttl::Short];
@@ -91,6 +109,10 @@ impl Variant {
             }
             Self::OwnTtlObserved => Bounds { ttls, ..min },
             Self::ReleaseNotChecked => Bounds { notifications: true, ..min },
+            Self::HeldNameTakenAsFree | Self::FreeTermNotCompared | Self::FreeTermCut => {
+                Bounds { single_voter: true, free: true, ..min }
+            }
+            Self::ReasonsMixed => Bounds { free: true, ..min },
         }
     }
 
@@ -100,6 +122,7 @@ impl Variant {
         match self {
             Self::Whole => None,
             Self::NoVerify | Self::EarlyReseedReads | Self::QuorumOfHalf => Some(Invariant::Order),
+            Self::FreeTermNotCompared | Self::FreeTermCut | Self::ReasonsMixed => Some(Invariant::NoZombie),
             _ => Some(Invariant::Exclusion),
         }
     }
@@ -109,10 +132,6 @@ impl Variant {
         self.promise().is_none_or(|own| own == promise)
     }
 
-    pub(super) fn verifies(self) -> bool {
-        !matches!(self, Self::NoVerify | Self::TtlNotVerified)
-    }
-
     /// The bug in the product's model of a voter, if the rule is the voter's.
     pub(super) fn planted(self) -> Mutation {
         match self {
@@ -120,6 +139,9 @@ impl Variant {
             Self::LostTtlNotChecked => Mutation::bug(Bug::LostTtlNotChecked),
             Self::PinInYoungMemory => Mutation::bug(Bug::PinInYoungMemory),
             Self::ReleaseNotChecked => Mutation::bug(Bug::ReleaseNotChecked),
+            Self::HeldNameTakenAsFree => Mutation::bug(Bug::HeldNameTakenAsFree),
+            Self::FreeTermNotCompared => Mutation::bug(Bug::FreeTermNotCompared),
+            Self::FreeTermCut => Mutation::bug(Bug::FreeTermCut),
             _ => Mutation::none(),
         }
     }

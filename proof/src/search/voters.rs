@@ -18,13 +18,20 @@ const CALLER: Caller<'static> = Caller { lists: "a,b,c", voter: "a", election: "
 pub(super) const SERVER: Server =
     Server::primary(ServerRunId { process: [1; 20], history: [1; 20] }, 1_700_000_000_000_000);
 
+/// A server that cuts every suggestion of a search, because its clock is a second behind.
+const SLOW_SERVER: Server = Server::primary(SERVER.run, SERVER.time_us - 1_000_000);
+/// The model's term for the search's term 0: the largest suggestion that the slow server does not cut.
+const FIRST_TERM: u64 = SLOW_SERVER.time_us / 1000 + 500;
+
 /// The number of a memory.
 pub(super) type VoterId = u16;
+/// Takes the place of a voter that a search does not have. It ignores all requests.
+pub(super) const ABSENT: VoterId = (1 << VOTER_BITS) - 1;
 
 /// Terms of a search are below this.
 const TERMS: usize = 16;
-/// How many different requests there are: ten kinds, for each attempt or ttl, and each term.
-const REQUEST_COUNT: usize = 10 * MAX_ATTEMPTS * TERMS;
+/// How many different requests there are: twelve kinds, for each attempt or ttl, and each term.
+const REQUEST_COUNT: usize = 12 * MAX_ATTEMPTS * TERMS;
 
 /// A request to a voter. One that compares a version names the present one, unless it is *outdated*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,6 +41,9 @@ pub(super) enum ModelRequest {
     NotifiedGrant(AttemptIndex, Term),
     /// Names another version of the present instance.
     OutdatedGrant(AttemptIndex),
+    FreeGrant(AttemptIndex, Term),
+    /// The same while the voter's clock is behind the suggestion.
+    EarlyFreeGrant(AttemptIndex, Term),
     Adopt(AttemptIndex, Term),
     OutdatedAdopt(AttemptIndex),
     Confirm(AttemptIndex, Term),
@@ -60,6 +70,8 @@ impl ModelRequest {
             Self::Join(ttl, term) => (7, ttl as usize, term),
             Self::CountWaiting(ttl) => (8, ttl as usize, 0),
             Self::Forget => (9, 0, 0),
+            Self::FreeGrant(attempt, term) => (10, attempt, term),
+            Self::EarlyFreeGrant(attempt, term) => (11, attempt, term),
         };
         assert!(usize::from(term) < TERMS, "{self:?}: terms of a search are small");
         (kind * MAX_ATTEMPTS + whose) * TERMS + usize::from(term)
@@ -131,11 +143,19 @@ impl Voters {
     }
 
     pub(super) fn view(&self, voter: VoterId) -> View {
-        self.views[usize::from(voter)]
+        let absent = View {
+            records: [RecordState::Closed; MAX_ATTEMPTS],
+            term: 0,
+            floor_and_ttl: Some((0, Ttl::Short)),
+        };
+        if voter == ABSENT { absent } else { self.views[usize::from(voter)] }
     }
 
     /// Applies a request with the product's model.
     pub(super) fn send_request(&mut self, voter: VoterId, ask: ModelRequest) -> RequestOutcome {
+        if voter == ABSENT {
+            return RequestOutcome { voter, acknowledged_term: None, changed: false };
+        }
         let index = usize::from(voter);
         let place = ask.place();
         if let Some(outcome) = self.outcomes[index][place] {
@@ -174,13 +194,13 @@ impl Voters {
         if let Some(&number) = self.numbers.get(&memory) {
             return number;
         }
-        assert!(self.memories.len() < 1 << VOTER_BITS, "a search has some hundreds of memories");
+        assert!(self.memories.len() < usize::from(ABSENT), "a search has some hundreds of memories");
         let number = VoterId::try_from(self.memories.len()).unwrap_or(VoterId::MAX);
         let shown = observed(&memory);
-        let told = (small(shown.memory.highest), Ttl::of(shown.memory.longest_ttl));
+        let told = (search_term(shown.memory.highest), Ttl::of(shown.memory.longest_ttl));
         self.views.push(View {
             records: [0, 1].map(|attempt| self.record(&memory, attempt)),
-            term: small(shown.term),
+            term: search_term(shown.term),
             floor_and_ttl: shown.memory.has_floor.then_some(told),
         });
         self.outcomes.push([None; REQUEST_COUNT]);
@@ -219,8 +239,11 @@ impl Voters {
             memory.flush();
         }
         let operation = self.operation(ask, &observed(memory));
-        match memory.apply(&SERVER, &CALLER, &operation.into()).response {
-            VoterResponse::Granted { term, .. } | VoterResponse::Confirmed { term } => Some(small(term)),
+        let server = if matches!(ask, ModelRequest::EarlyFreeGrant(..)) { &SLOW_SERVER } else { &SERVER };
+        match memory.apply(server, &CALLER, &operation.into()).response {
+            VoterResponse::Granted { term, .. } | VoterResponse::Confirmed { term } => {
+                Some(search_term(term))
+            }
             _ => None,
         }
     }
@@ -242,19 +265,24 @@ impl Voters {
         };
 
         match ask {
-            ModelRequest::Grant(attempt, term) => grant(attempt, seen, GrantTerm::Proposed(term.into())),
-            ModelRequest::NotifiedGrant(attempt, term) => {
-                grant(attempt, RecordVersion { released: true, ..seen }, GrantTerm::Proposed(term.into()))
-            }
+            ModelRequest::Grant(attempt, term) => grant(attempt, seen, GrantTerm::Proposed(model_term(term))),
+            ModelRequest::NotifiedGrant(attempt, term) => grant(
+                attempt,
+                RecordVersion { released: true, ..seen },
+                GrantTerm::Proposed(model_term(term)),
+            ),
             ModelRequest::OutdatedGrant(attempt) => grant(attempt, outdated, GrantTerm::Proposed(0)),
-            ModelRequest::Adopt(attempt, term) => grant(attempt, seen, GrantTerm::Adopt(term.into())),
+            ModelRequest::FreeGrant(attempt, term) | ModelRequest::EarlyFreeGrant(attempt, term) => {
+                grant(attempt, outdated, GrantTerm::Free(model_term(term)))
+            }
+            ModelRequest::Adopt(attempt, term) => grant(attempt, seen, GrantTerm::Adopt(model_term(term))),
             ModelRequest::OutdatedAdopt(attempt) => grant(attempt, outdated, GrantTerm::Adopt(0)),
             ModelRequest::Confirm(attempt, term) => {
                 let ttl = self.ttls[attempt].duration();
-                Operation::Confirm { ballot: ballot(attempt), term: term.into(), ttl }
+                Operation::Confirm { ballot: ballot(attempt), term: model_term(term), ttl }
             }
             ModelRequest::Release(attempt) => Operation::Release { ballot: ballot(attempt) },
-            ModelRequest::Join(ttl, floor) => join(Some(floor.into()), ttl, Duration::ZERO),
+            ModelRequest::Join(ttl, floor) => join(Some(model_term(floor)), ttl, Duration::ZERO),
             ModelRequest::CountWaiting(ttl) => {
                 let age = observer_wait(ttl.min(self.longest_ttl()).duration());
                 join(None, ttl, age.saturating_sub(waited))
@@ -270,6 +298,14 @@ fn observed(memory: &VoterModel) -> Observation {
         VoterResponse::Observed(observation) => observation,
         other => unreachable!("a primary with the caller's list of voters responds to a poll: {other:?}"),
     }
+}
+
+fn model_term(term: Term) -> u64 {
+    FIRST_TERM + u64::from(term)
+}
+
+fn search_term(term: u64) -> Term {
+    small(term.saturating_sub(FIRST_TERM))
 }
 
 /// Terms of a search are small: each attempt adds one, and so does each floor.

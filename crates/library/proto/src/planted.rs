@@ -111,6 +111,10 @@ bugs! {
     ClearedUpTooSoon,
     /// A name that is expected to be free is granted although somebody holds it.
     HeldNameTakenAsFree,
+    /// A name that is expected to be free is granted although it has had the suggested term.
+    FreeTermNotCompared,
+    /// A name that is expected to be free is granted with a term below the suggested one.
+    FreeTermCut,
     /// Two candidates count the same time of a memory.
     WaitingCountedTwice,
     /// Time that may have begun before a version was noted counts for clearing up.
