@@ -15,6 +15,7 @@ mod names;
 mod observing;
 mod overload;
 mod public_api;
+mod round_trips;
 mod sets;
 mod settings;
 mod short_tries;

@@ -332,11 +332,15 @@ fn operation(step: Step, seen: Option<Observation>) -> Operation {
     let term = step.term.into();
 
     match (step.kind, seen) {
-        (17..=34, Some(Observation { seen, memory, .. })) => {
+        (17..=34, Some(Observation { seen, term: shown, .. })) => {
             let seen = maybe_corrupt(seen, step.choice);
             let (term, seen) = match step.choice & 0x30 {
                 0 | 16 => (GrantTerm::Proposed(term), seen),
-                32 => (GrantTerm::Free(term), RecordVersion { version: memory.removals, ..seen }),
+                // Most of these are just above the name's term, or equal to it.
+                32 if term % 4 != 0 => {
+                    (GrantTerm::Free(shown + term % 4 - 1), RecordVersion { version: 0, ..seen })
+                }
+                32 => (GrantTerm::Free(term), seen),
                 _ => (GrantTerm::Adopt(term), seen),
             };
             Operation::Grant { ballot, ttl, seen, key_did_not_expire: step.choice & 64 != 0, term }

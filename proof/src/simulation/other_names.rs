@@ -60,8 +60,7 @@ impl Simulation {
             let mut known = KnownVoter::after(before, &shown, now.at, round_trip);
 
             let instance = shown.memory.instance;
-            let version = shown.memory.removals;
-            let seen = RecordVersion { instance, version, holder: None, released: true };
+            let seen = RecordVersion { instance, version: 0, holder: None, released: true };
             let grant = Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term };
             known.record_response(
                 &grant,

@@ -30,7 +30,8 @@ async fn backlog_prioritizes_renewals_without_timeouts_or_reordered_releases() {
             .await
     };
     let last = BACKLOG + 1;
-    let grants = (2..=last).map(|ballot| (format!("n{ballot}"), grant(ballot, GrantTerm::Free(term), free)));
+    let grants =
+        (2..=last).map(|ballot| (format!("n{ballot}"), grant(ballot, GrantTerm::Free(term + 1), free)));
     let release = (format!("n{last}"), Operation::Release { ballot: Ballot(last) });
     let renewal = ("orders".to_owned(), Operation::Confirm { ballot: Ballot(1), term, ttl: TTL });
     let all = grants.chain([release, renewal]).map(|(election, operation)| send_request(election, operation));

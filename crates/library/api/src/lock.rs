@@ -274,7 +274,14 @@ impl LockBuilder {
             return Err(Error::Locked { lock: queue_key.1, holder: None }.into());
         }
 
-        let mut election = self.start_admitted(request, wait).await?;
+        // Only the end of the process's own release tells whether others wait for the name.
+        if let Some(release) = request.node.pending_release(election) {
+            let limit =
+                request.settings.timing.voter_timeout.min(wait.map_or(Duration::MAX, |limit| limit / 2));
+            let _ = Box::pin(tokio::time::timeout(limit, release)).await;
+        }
+
+        let mut election = self.start_admitted(request, remaining_wait(wait, started_at)).await?;
         // Boxed, so that the future of a request that is still queued in this process stays small.
         Box::pin(election.try_once(remaining_wait(wait, started_at))).await
     }

@@ -121,6 +121,12 @@ local function shown_memory(shown)
     .. '\t' .. shown_sighting() .. '\t' .. time_us() .. '\t' .. shown[':run'] .. '\t' .. (shown[':voters'] or '')
 end
 
+-- Publishes a release, and returns the response to it. Without the right to the channel the lease is released all the same,
+-- and anybody may be waiting.
+local function announce_release(channel, ballot, version)
+  return redis.pcall('PUBLISH', channel, ballot .. ' ' .. version) == 0 and 'released' or 'released\theard'
+end
+
 return {
   MEMORY = MEMORY, OUR_VOTERS = OUR_VOTERS, OUR_VOTER = OUR_VOTER, OUR_LISTS = OUR_LISTS, EPOCH = EPOCH, PRIMARY = PRIMARY,
   TRUST = TRUST, FORMAT = FORMAT, STORED_FORMAT = STORED_FORMAT, IS_SHARDED = IS_SHARDED,
@@ -136,5 +142,5 @@ return {
   -- A list that is no longer needed. Overwriting it is faster than letting a new one grow.
   spare_list = wanted,
   time_us = time_us, is_older_than = is_older_than, needs_no_mark = needs_no_mark, whole = whole, shown_memory = shown_memory,
-  shown_sighting = shown_sighting, observer_wait = observer_wait,
+  shown_sighting = shown_sighting, observer_wait = observer_wait, announce_release = announce_release,
 }

@@ -7,9 +7,9 @@ use tokio::sync::mpsc;
 
 use crate::admission::Admission;
 use crate::driver::{AdmissionState, LockQueueing, SharedPollers};
-use crate::held_names::HeldNames;
+use crate::held_names::{HeldNames, LastUse};
 use crate::lock_queues::{LockQueueClient, LockQueues};
-use crate::{ElectionTask, ReleaseListener, ScopedVoter};
+use crate::{BoxFuture, ElectionTask, ReleaseListener, ScopedVoter};
 
 /// State shared between elections: admission control, lock queues, and the choice of leaders that poll on
 /// behalf of other leaders.
@@ -38,6 +38,17 @@ impl NodeResources {
         &self.admission
     }
 
+    /// If the process has given up the lock `name` and is still releasing it, a future that waits for that.
+    #[must_use]
+    pub fn pending_release(&self, name: &str) -> Option<BoxFuture<()>> {
+        let LastUse::Held(term, holder) = self.held_names.last_use(name)? else { return None };
+        let mut progress = (!holder.is_campaigning()).then(|| holder.progress())?;
+        Some(Box::pin(async move {
+            // An error means that the holder's task has ended.
+            let _ = progress.wait_for(|progress| progress.is_released(term)).await;
+        }))
+    }
+
     /// Connects `task` to the shared resources. Returns a release listener that has not subscribed yet, and
     /// the receiver for its notifications.
     pub fn attach(
@@ -53,7 +64,8 @@ impl NodeResources {
         if task.settings.policy.queues_waiters() {
             let queue_client = uses_lock_queue
                 .then(|| Box::new(LockQueueClient::new(Arc::clone(&self.queues), releases.clone())));
-            task.queueing = LockQueueing::new(Arc::clone(&self.held_names), queue_client);
+            task.queueing =
+                LockQueueing::new(Arc::clone(&self.held_names), task.control.clone(), queue_client);
         }
         (releases, notifications)
     }

@@ -68,6 +68,12 @@ impl Node {
         self.shared.resources.admission()
     }
 
+    /// See [`NodeResources::pending_release`].
+    #[must_use]
+    pub fn pending_release(&self, name: &str) -> Option<quorate_runtime::BoxFuture<()>> {
+        self.shared.resources.pending_release(name)
+    }
+
     /// The name and last error of each failing voter; `None` while the remaining voters are a quorum.
     #[must_use]
     pub fn missing_voters(&self) -> Option<BTreeMap<String, String>> {

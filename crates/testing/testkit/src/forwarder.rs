@@ -34,6 +34,8 @@ struct Shared {
     should_stop: AtomicBool,
     /// How many packets to the target have been read and not delivered.
     delayed_packets: AtomicUsize,
+    /// How many packets to the target have been read.
+    requests: AtomicUsize,
     /// How many connections have been made to this address.
     accepted: AtomicUsize,
     /// Connections with a number below this one lose all their packets.
@@ -87,6 +89,7 @@ impl Forwarder {
             is_one_way: AtomicBool::new(false),
             should_stop: AtomicBool::new(false),
             delayed_packets: AtomicUsize::new(0),
+            requests: AtomicUsize::new(0),
             accepted: AtomicUsize::new(0),
             blackholed_connections: AtomicUsize::new(0),
             open: Mutex::new(Vec::new()),
@@ -167,6 +170,11 @@ impl Forwarder {
         self.shared.target.store(target, Ordering::SeqCst);
     }
 
+    /// How many packets clients have sent. Each round trip has at least one.
+    pub fn requests(&self) -> usize {
+        self.shared.requests.load(Ordering::SeqCst)
+    }
+
     /// How many connections have been made to this address.
     pub fn accepted(&self) -> usize {
         self.shared.accepted.load(Ordering::SeqCst)
@@ -230,6 +238,7 @@ impl Shared {
         let mut bytes = [0; 4096];
         while let Ok(count @ 1..) = from.read(&mut bytes) {
             let is_for_target = usize::from(std::ptr::eq(from, &raw const connection.client));
+            self.requests.fetch_add(is_for_target, Ordering::SeqCst);
             self.delayed_packets.fetch_add(is_for_target, Ordering::SeqCst);
             if is_for_target == 1 || !self.is_one_way.load(Ordering::SeqCst) {
                 self.wait_while_cut();

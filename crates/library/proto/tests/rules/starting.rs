@@ -106,7 +106,7 @@ impl Simulator {
     pub fn start_with_cached_voters(&mut self, participant: usize) {
         self.create_candidate(
             participant,
-            CandidateSettings { policy: LeasePolicy::Lock, ..self.settings() },
+            CandidateSettings { policy: LeasePolicy::Lock, reads_pauses: false, ..self.settings() },
         );
         let now = self.moment(participant);
         let Participant { candidate, known, .. } = &mut self.participants[participant];

@@ -43,6 +43,8 @@ impl<W: Work> Driver<W> {
                 self.send(now, id, voter, request);
             }
             Action::Elected { term, until, took } => {
+                // Before the work begins, because the caller may then try the name again.
+                self.queueing.record_elected(self.reporter.election(), term);
                 self.reporter.handle.record_succession(term, self.predecessor.succession(now.at));
                 let (reason, gap) = self.predecessor.take_outcome(now.at);
                 self.leadership.begin(now, ElectionWin { term, until, took, reason, gap }, &self.reporter);

@@ -1,5 +1,6 @@
 //! Tries of a name that the process has held before, and how many requests they cost the voters.
 
+use futures_util::future::join_all;
 use quorate_api::Voters;
 use quorate_proto::hash_bucket_of;
 
@@ -25,71 +26,135 @@ async fn requests_of_try(world: &World, voters: &Voters, name: &str) -> [usize; 
     [0, 1, 2].map(|voter| world.script_calls(voter) - before[voter])
 }
 
-/// Each voter gets a poll, a grant and a release, and the electing quorum a confirm.
-#[test]
-fn repeated_try_polls_first_and_takes_all_voters() {
-    run_program_on_joined_voters(async |process| {
-        let voters = previous_holder(&process).await;
-        for _ in 0..3 {
-            assert_eq!(requests_of_try(&process.world, &voters, NAME).await, [4, 4, 3]);
-        }
-    });
+/// A client whose last release of the lock had a listener.
+async fn contending_holder(process: &Process) -> Voters {
+    let voters = previous_holder(process).await;
+    let lock = voters.lock(NAME).take().await.unwrap();
+    let other = connect(process);
+    let releasing = async {
+        sleep(100 * MS).await;
+        lock.release().await;
+    };
+    let (next, ()) = tokio::join!(other.lock(NAME).take(), releasing);
+    next.unwrap().release().await;
+    sleep(20 * MS).await;
+    voters
 }
 
+/// The electing quorum gets a grant, a confirm and a release.
 #[test]
-fn try_skips_poll_unless_name_was_just_held() {
+fn try_skips_poll_for_new_and_reused_names() {
     run_program_on_joined_voters(async |process| {
         let voters = previous_holder(&process).await;
-        assert_eq!(requests_of_try(&process.world, &voters, "new").await, [3, 3, 0]);
-
-        // The polls of a longer lock show the process that the name was released.
-        let other = voters.lock("other").take().await.unwrap();
-        sleep(SECOND).await;
-        other.release().await;
-        sleep(5 * MS).await;
-        assert_eq!(requests_of_try(&process.world, &voters, NAME).await, [3, 3, 0]);
-    });
-}
-
-#[test]
-fn one_poll_serves_all_names_that_were_released_before_it() {
-    run_program_on_joined_voters(async |process| {
-        let voters = previous_holder(&process).await;
-        requests_of_try(&process.world, &voters, "second").await;
-        requests_of_try(&process.world, &voters, "third").await;
-
-        assert_eq!(requests_of_try(&process.world, &voters, NAME).await, [4, 4, 3]);
-        for name in ["second", "third"] {
+        for name in [NAME, "new", NAME, NAME] {
             assert_eq!(requests_of_try(&process.world, &voters, name).await, [3, 3, 0]);
         }
     });
 }
 
-/// A dropped lock is released by another task, which may run later than that of the next try.
 #[test]
-fn try_succeeds_if_it_overtakes_release_of_dropped_lock() {
+fn try_polls_first_until_release_is_not_heard() {
+    run_program_on_joined_voters(async |process| {
+        let voters = contending_holder(&process).await;
+        assert_eq!(requests_of_try(&process.world, &voters, NAME).await, [4, 4, 1]);
+        assert_eq!(requests_of_try(&process.world, &voters, NAME).await, [3, 3, 0]);
+    });
+}
+
+#[test]
+fn reused_lock_ends_up_on_all_voters() {
     run_program_on_joined_voters(async |process| {
         let voters = previous_holder(&process).await;
         let lock = voters.lock(NAME).try_take().await.unwrap();
-        sleep(5 * MS).await;
-
-        let dropping = async {
-            sleep(MS).await;
-            drop(lock);
-        };
-        let (next, ()) = tokio::join!(voters.lock(NAME).try_take(), dropping);
-        next.unwrap().release().await;
+        sleep(25 * MS).await;
+        assert!((0..3).all(|voter| has_lease_key(&process.world, voter)));
+        lock.release().await;
     });
+}
+
+/// Terms are milliseconds, so the name's term runs ahead of the clock.
+#[test]
+fn lock_that_is_taken_twice_in_millisecond_needs_no_poll() {
+    run_with_voters(1, async |world| {
+        let_voters_join(world).await;
+        world.network.set_one_way_ms(0);
+        result_of(world, 0, async |process| {
+            let voters = connect(&process);
+            voters.lock(NAME).take().await.unwrap().release().await;
+            let before = process.world.script_calls(0);
+            for _ in 0..20 {
+                voters.lock(NAME).take().await.unwrap().release().await;
+            }
+            assert!(process.world.script_calls(0) - before <= 2 * 20 + 3, "with a check of the address");
+        })
+        .await;
+    });
+}
+
+/// A dropped lock is released by another task, which may run later than that of the next try.
+#[test]
+fn try_succeeds_right_after_lock_was_dropped() {
+    run_program_on_joined_voters(async |process| {
+        let voters = previous_holder(&process).await;
+        for _ in 0..20 {
+            drop(voters.lock(NAME).try_take().await.unwrap());
+        }
+    });
+}
+
+#[test]
+fn tries_with_dropped_guards_let_near_waiter_in() {
+    for (voter_count, tasks) in [(1, 1), (3, 1), (1, 4), (3, 4)] {
+        run_with_voters(voter_count, async |world| {
+            let_voters_join(world).await;
+            world.start(0, async move |process| {
+                let voters = connect(&process);
+                let trying = async |_| {
+                    while !process.shutdown.is_cancelled() {
+                        let lock = voters.lock(NAME).try_take().await;
+                        sleep(if lock.is_ok() { 10 * MS } else { MS }).await;
+                    }
+                };
+                join_all((0..tasks).map(trying)).await;
+            });
+            sleep(SECOND).await;
+            result_of(world, 1, async |process| {
+                connect(&process).lock(NAME).wait(200 * MS).take().await.unwrap().release().await;
+            })
+            .await;
+        });
+    }
+}
+
+#[test]
+fn voter_with_slow_clock_keeps_nothing_of_new_names() {
+    for voter_count in [1, 3] {
+        run_with_voters(voter_count, async |world| {
+            let_voters_join(world).await;
+            Fault::VoterClockStep(0, -5_000_000).inject(world, NEVER);
+            result_of(world, 0, async |process| {
+                let voters = connect(&process);
+                for number in 0..100 {
+                    voters.lock(format!("new-{number}")).try_take().await.unwrap().release().await;
+                }
+                sleep(10 * MS).await;
+                let records = (0..100).map(|number| format!("=new-{number}"));
+                let is_kept =
+                    |field: &String| process.world.redis(0, &["HGET", "quorate:memory", field]).contains(' ');
+                assert_eq!(records.filter(is_kept).count(), 0);
+            })
+            .await;
+        });
+    }
 }
 
 #[test]
 fn repeated_try_does_not_back_off_after_release_in_its_group() {
     run_program_on_joined_voters(async |process| {
-        let voters = previous_holder(&process).await;
+        let voters = contending_holder(&process).await;
         let mut names = (0..).map(|number| format!("name-{number}"));
         let neighbour = names.find(|name| hash_bucket_of(name) == hash_bucket_of(NAME)).unwrap();
         let neighbour = connect(&process).lock(neighbour).take().await.unwrap();
-        requests_of_try(&process.world, &voters, NAME).await;
 
         // The release arrives between the try's poll and its grant.
         let releasing = async {
@@ -105,24 +170,30 @@ fn repeated_try_does_not_back_off_after_release_in_its_group() {
 
 #[test]
 fn repeated_tries_alone_readmit_restarted_voter() {
-    run_program_on_joined_voters(async |process| {
-        let voters = previous_holder(&process).await;
-        restart_empty(&process.world, 0);
-        let began = time::now();
-        while since(began) < VOTER_JOIN_TIME {
-            requests_of_try(&process.world, &voters, NAME).await;
-            sleep(100 * MS).await;
-        }
+    for restarted in [0, 2] {
+        run_program_on_joined_voters(async move |process| {
+            let voters = previous_holder(&process).await;
+            restart_empty(&process.world, restarted);
+            let began = time::now();
+            while since(began) < VOTER_JOIN_TIME {
+                requests_of_try(&process.world, &voters, NAME).await;
+                // No try is under way at an instant at which the process polls.
+                sleep(
+                    500 * MS - Duration::from_millis(u64::try_from(since(began).as_millis() % 500).unwrap()),
+                )
+                .await;
+            }
 
-        break_links(&process.world, links(None, 1), LinkFault::RequestsHeld, TTL);
-        voters.lock(NAME).try_take().await.unwrap().release().await;
-    });
+            break_links(&process.world, links(None, 1), LinkFault::RequestsHeld, TTL);
+            voters.lock(NAME).try_take().await.unwrap().release().await;
+        });
+    }
 }
 
 #[test]
 fn repeated_try_polls_again_at_once_after_reset() {
     run_program_on_joined_voters(async |process| {
-        let voters = previous_holder(&process).await;
+        let voters = contending_holder(&process).await;
         let resetting = async {
             process.world.network.next_request(Links::ALL, "observe").await;
             break_links(&process.world, Links::ALL, LinkFault::Reset, MS / 10);

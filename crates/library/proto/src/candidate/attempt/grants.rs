@@ -150,8 +150,11 @@ impl Grants {
         now: Moment,
     ) -> Result<VoterSet, AttemptFailure> {
         let list = voters.list().for_leases();
-        // A voter that refused is asked again once it is known to be free.
-        let tried = self.voters_that_may_hold_ballot().with(self.plan.skipped_voters).with(avoided);
+        // A voter that refused is asked again once it is known to be free. But it would refuse the same term
+        // as *free* again.
+        let asked =
+            if self.plan.expects_free() { self.requested_voters } else { self.voters_that_may_hold_ballot() };
+        let tried = asked.with(self.plan.skipped_voters).with(avoided);
         let available =
             grantable_voters(voters, now).intersection(list.voters_counted_for_quorum()).without(tried);
 
