@@ -1,4 +1,4 @@
-//! The README's section about Kubernetes, as it is printed.
+//! The README's sections about Kubernetes, and the guides' blocks that continue them, as they are printed.
 
 use std::process::Command;
 
@@ -73,7 +73,7 @@ impl<'a> Reader<'a> {
     }
 
     fn gate_on_readiness(&self) {
-        let gated = DocumentedOutput::on("../README.md", "gated");
+        let gated = DocumentedOutput::on("kubernetes/readiness-and-traffic.md", "gated");
         self.paste(gated.commands());
         self.await_serving_leader(&gated);
     }
@@ -103,7 +103,7 @@ impl<'a> Reader<'a> {
 
 /// Runs the block with `quorate inject`, on the voters of the release `leader`.
 pub fn inject_billing(terminal: &Terminal, namespace: &TestNamespace) {
-    let shown = DocumentedOutput::on("../README.md", "singleton");
+    let shown = DocumentedOutput::on("kubernetes/install.md", "singleton");
     // The comparison repeats the last command, which may time out on a busy machine.
     let (commands, _) = shown.commands().trim_end().rsplit_once('\n').unwrap();
     terminal.run(&format!("set -e\n{commands}"));
