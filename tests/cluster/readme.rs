@@ -65,17 +65,17 @@ impl<'a> Reader<'a> {
     fn install_and_delete_leader(&self, installation: &str) {
         let printed = self.paste(installation);
         assert!(printed.matches(" 1/1 ").count() == 3, "the block waits for all pods");
-        let first = self.await_serving_leader(&DocumentedOutput::on("../README.md", "installed"));
+        let installed = DocumentedOutput::on("../README.md", "installed");
+        let first = self.await_serving_leader(&installed);
 
-        let replaced = DocumentedOutput::on("../README.md", "replaced");
-        self.paste(replaced.commands());
-        assert_ne!(self.await_serving_leader(&replaced), first);
+        self.paste(&format!("kubectl delete pod {first}"));
+        assert_ne!(self.await_serving_leader(&installed), first);
     }
 
-    fn gate_on_readiness(&self) {
-        let gated = DocumentedOutput::on("kubernetes/readiness-and-traffic.md", "gated");
-        self.paste(gated.commands());
-        self.await_serving_leader(&gated);
+    fn turn_on_leader_readiness(&self) {
+        let shown = DocumentedOutput::on("kubernetes/readiness-and-traffic.md", "leader-readiness");
+        self.paste(shown.commands());
+        self.await_serving_leader(&shown);
     }
 
     fn fire_churn_alert(&self, prometheus: &Prometheus) {
@@ -119,7 +119,7 @@ fn assert_worker_fails_over_without_crds(helm: &str) {
     let namespace = TestNamespace::new(helm);
     let reader = Reader::new(&namespace, helm);
     reader.install_and_delete_leader(&installation());
-    reader.gate_on_readiness();
+    reader.turn_on_leader_readiness();
 
     // In the full run, other tests have installed the CRDs.
     let manifest = stdout_of(&mut reader.terminal.command("helm get manifest leader"));
