@@ -132,14 +132,23 @@ fn argo_cd_voter_change_without_hook_has_no_step_after_deployment() {
 }
 
 #[test]
-fn flux_release_renders_and_disables_wait() {
+fn flux_release_renders_and_waits_for_new_leader() {
     let release = block("## Flux");
-    assert_eq!(
-        (&release["spec"]["install"], &release["spec"]["upgrade"]),
-        (&json!({"disableWait": true}), &json!({"disableWait": true}))
-    );
+    assert!(!release.to_string().contains("disableWait"), "Flux would skip the health check");
     let all = render_validated("helm-4", &release["spec"]["values"]);
-    assert_eq!(object(&all, "Deployment", "")["spec"]["progressDeadlineSeconds"], i32::MAX);
+    let deployment = object(&all, "Deployment", "");
+    assert_eq!(deployment["spec"]["progressDeadlineSeconds"], i32::MAX);
+
+    let check = &release["spec"]["healthCheckExprs"][0];
+    assert_eq!((&check["apiVersion"], &check["kind"]), (&deployment["apiVersion"], &deployment["kind"]));
+    // tests/cluster/pipeline.rs tries these conditions on good and broken releases.
+    let pipeline = quorate_testkit::manual::page("reference/rollouts.md");
+    let awaited = pipeline.lines().filter_map(|line| line.trim().strip_prefix("await ")?.split(' ').next());
+    let fields: Vec<&str> = awaited.collect();
+    assert_eq!(fields.len(), 4);
+    for field in fields {
+        assert!(check["current"].as_str().unwrap().contains(&format!("status.{field} ")), "{field}");
+    }
 }
 
 #[test]
