@@ -467,7 +467,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l, pod: a, gate: pod_label}
             exp_annotations:
               summary: The cluster does not show who leads.
-              description: a of n/l cannot write the Kubernetes object of its gate pod_label. Leadership does not depend on it, but routing by that object does.
+              description: a of n/l cannot write the Kubernetes object of its publisher pod_label. Leadership does not depend on it, but routing by that object does.
               runbook: docs/reference/alerts.md#quorategatefailing
 
   - name: former voters stay for an hour, through all stages and a rollout

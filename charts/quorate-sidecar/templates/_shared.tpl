@@ -1187,7 +1187,7 @@ namespace, kubernetes_namespace, k8s_namespace_name
   annotations:
     summary: The cluster does not show who leads.
     description: >-
-      {{ .podName }} of {{ .election }} cannot write the Kubernetes object of its gate
+      {{ .podName }} of {{ .election }} cannot write the Kubernetes object of its publisher
       {{`{{ $labels.gate }}`}}. Leadership does not depend on it, but routing by that object does.
     runbook: docs/reference/alerts.md#quorategatefailing
 {{- end }}

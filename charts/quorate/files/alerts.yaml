@@ -451,7 +451,7 @@ groups:
         annotations:
           summary: The cluster does not show who leads.
           description: >-
-            {{ or $labels.pod $labels.k8s_pod_name $labels.pod_name $labels.kubernetes_pod_name }} of {{ or $labels.namespace $labels.kubernetes_namespace $labels.k8s_namespace_name }}/{{ $labels.election }} cannot write the Kubernetes object of its gate
+            {{ or $labels.pod $labels.k8s_pod_name $labels.pod_name $labels.kubernetes_pod_name }} of {{ or $labels.namespace $labels.kubernetes_namespace $labels.k8s_namespace_name }}/{{ $labels.election }} cannot write the Kubernetes object of its publisher
             {{ $labels.gate }}. Leadership does not depend on it, but routing by that object does.
           runbook: docs/reference/alerts.md#quorategatefailing
 

@@ -164,7 +164,7 @@ impl Model {
                  all waited for {takeover_wait} first."
             );
             self.log_entry(at, Tone::Good, text);
-            let text = "Now it is your turn: k kills the leader, n starts it again. Then 1 and e: the voter v1 loses its data.";
+            let text = "Now try it yourself: k kills the leader, n starts it again. Then 1 and e: the voter v1 loses its data.";
             return self.log_entry(at, Tone::UserAction, text);
         };
         let took = format_duration(at.saturating_sub(lost));
