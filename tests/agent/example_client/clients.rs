@@ -44,12 +44,9 @@ impl Clients {
         let clients = Self { ttl, language, folder: tempfile::tempdir().unwrap() };
         match language {
             Language::Python => {
-                let page = fs::read_to_string(source("docs/libraries/http.md")).unwrap();
-                let blocks: Vec<_> =
-                    page.split("```python\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
-                let [client, program] = blocks[..] else { panic!("{blocks:?}") };
-                fs::write(clients.path("lease.py"), client).unwrap();
-                fs::write(clients.path("main.py"), program).unwrap();
+                for name in ["lease.py", "main.py"] {
+                    fs::copy(source("examples/leases/python").join(name), clients.path(name)).unwrap();
+                }
             }
             Language::Node => {}
             Language::Java => {

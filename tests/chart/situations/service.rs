@@ -12,7 +12,6 @@ use nix::unistd::Pid;
 use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::{Agent, Launch, VOTER_NAMES, Voters, children, eventually};
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::manual::blocks;
 use quorate_testkit::process::Process;
 use tempfile::TempDir;
 
@@ -165,7 +164,8 @@ impl Service {
         machine.process = Some(launch.environment("QUORATE_METRICS_SET_NAME", "orders").start());
         if self.mode == RunMode::Agent {
             let mut python = tool("python");
-            python.args(["-S", "-c", &(blocks("libraries/http.md", "python").remove(0) + PROGRAM)]);
+            let client = include_str!("../../../examples/leases/python/lease.py");
+            python.args(["-S", "-c", &format!("{client}{PROGRAM}")]);
             machine.program =
                 Some(Process(python.env("QUORATE_SOCKET", socket).stdin(Stdio::null()).spawn().unwrap()));
         }
