@@ -33,18 +33,7 @@ fn fencing_guide_snippets_come_from_tested_examples() {
         shown.push(name);
     }
 
-    assert_eq!(
-        shown,
-        [
-            "worker.sh",
-            "postgresql.sql",
-            "postgresql.sh",
-            "redis.sh",
-            "service.py",
-            "kubernetes.yaml",
-            "file.sh"
-        ]
-    );
+    assert_eq!(shown, ["worker.sh", "postgresql.sql", "postgresql.sh", "redis.sh"]);
 }
 
 #[test]

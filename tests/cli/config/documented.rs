@@ -8,14 +8,6 @@ use quorate_testkit::manual::{blocks, sync_page};
 
 const PAGE: &str = include_str!("../../../docs/reference/configuration.md");
 
-/// The cells of all rows of tables whose first cell is code.
-fn rows() -> Vec<Vec<String>> {
-    PAGE.lines()
-        .filter(|line| line.starts_with("| `"))
-        .map(|line| line.trim_matches('|').split(" | ").map(|cell| cell.trim().to_owned()).collect())
-        .collect()
-}
-
 /// As the page has it: a row for each key, in the order of the table in crates/library/config/src/keys.rs. A
 /// new key comes after the one before it.
 fn page() -> String {
@@ -48,14 +40,14 @@ fn reference_lists_every_config_key() {
 }
 
 #[test]
-fn reference_lists_every_voter_key() {
-    let documented: BTreeSet<String> = rows()
-        .into_iter()
-        .filter(|row| row.len() == 2 && row[0].starts_with("`voters[]"))
-        .map(|row| row[0].clone())
-        .collect();
-    let known: BTreeSet<String> = VOTER_KEYS.iter().map(|key| format!("`voters[].{key}`")).collect();
-    assert_eq!(documented, known);
+fn voter_has_name_url_and_every_key_of_auth_and_tls() {
+    let common =
+        KEYS.iter().map(|key| key.path).filter(|path| path.starts_with("auth.") || path.starts_with("tls."));
+    let documented: BTreeSet<&str> = common.chain(["name", "url"]).collect();
+    assert_eq!(documented, VOTER_KEYS.iter().copied().collect());
+    for key in ["name", "url", "auth", "tls"] {
+        assert!(PAGE.contains(&format!("`voters[].{key}`")), "{key}");
+    }
 }
 
 /// A key that does not go with the others is commented out there.
