@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use quorate_config::keys::{KEYS, Key, VOTER_KEYS, environment_name};
-use quorate_testkit::manual::{blocks, sync_page};
+use quorate_testkit::manual::sync_page;
 
 const PAGE: &str = include_str!("../../../docs/reference/configuration.md");
 
@@ -53,11 +53,12 @@ fn voter_has_name_url_and_every_key_of_auth_and_tls() {
 /// A key that does not go with the others is commented out there.
 #[test]
 fn example_file_has_every_key() {
-    let example = blocks("reference/configuration.md", "yaml").remove(0);
+    let example = include_str!("../../../docs/reference/all-keys.yaml");
     let uncomment = |line: &str| line.replacen("# ", "", usize::from(line.trim_start().starts_with('#')));
-    let lines: Vec<String> = example.lines().map(uncomment).collect();
+    // The first line is a real comment.
+    let lines: Vec<String> = example.lines().skip(1).map(uncomment).collect();
     let file: serde_json::Value = serde_yaml::from_str(&lines.join("\n")).unwrap();
     let is_missing = |path: &&str| file.pointer(&format!("/{}", path.replace('.', "/"))).is_none();
     let missing: Vec<&str> = KEYS.iter().map(|key| key.path).filter(is_missing).collect();
-    assert!(missing.is_empty(), "\"All keys in one file\" lacks {missing:?}");
+    assert!(missing.is_empty(), "all-keys.yaml lacks {missing:?}");
 }

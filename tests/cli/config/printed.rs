@@ -5,10 +5,9 @@ use rcgen::generate_simple_self_signed;
 
 use super::harness::{ConfigFixture, PASSWORD, VOTERS, line};
 
-/// The example of docs/reference/configuration.md, its files made.
+/// The example with all keys, and the files that it names.
 pub fn example() -> ConfigFixture {
-    let page = include_str!("../../../docs/reference/configuration.md");
-    let yaml = page.split("```yaml\n").nth(1).unwrap().split("```").next().unwrap();
+    let yaml = include_str!("../../../docs/reference/all-keys.yaml");
     let fixture = ConfigFixture::file("");
     let directory = fixture.directory().to_str().unwrap();
     let yaml = yaml.replace("/secrets/", &format!("{directory}/")).replace("/tls/", &format!("{directory}/"));

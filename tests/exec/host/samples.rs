@@ -218,7 +218,7 @@ fn sample_configs_start_without_warnings() {
         let machine = set_up();
         let common = &blocks("hosts/systemd.md", "yaml")[0];
         let preferred = format!("{common}{}", blocks("operate/pause-and-switchover.md", "yaml")[0]);
-        let all_keys = with_secrets(&machine, &blocks("reference/configuration.md", "yaml")[0]);
+        let all_keys = with_secrets(&machine, include_str!("../../../docs/reference/all-keys.yaml"));
 
         for yaml in [common, &preferred] {
             machine.configure(yaml);
