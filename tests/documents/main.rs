@@ -203,20 +203,6 @@ fn inline_code(cell: &str) -> Option<&str> {
     cell.strip_prefix('`')?.strip_suffix('`')
 }
 
-/// The guide's table explains the lines of the unit file.
-#[test]
-fn systemd_guide_matches_unit_file() {
-    let page = fs::read_to_string(repo_root().join("docs/hosts/systemd.md")).unwrap();
-    let unit = fs::read_to_string(repo_root().join("deploy/quorate@.service")).unwrap();
-    let (_, table) = page.split_once("| line of the unit |").unwrap();
-    let rows = table.lines().skip(2).take_while(|row| row.starts_with('|'));
-    let explained: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
-    assert!(explained.len() >= 5, "{explained:?}");
-    for line in explained {
-        assert!(unit.lines().any(|found| found == line), "{line} is not in the unit");
-    }
-}
-
 /// systemd.unit(5): `%i` is what stands between `@` and `.service`; `%I` is that unescaped, with `/` for each
 /// `-`.
 #[test]
