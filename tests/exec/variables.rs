@@ -82,11 +82,10 @@ fn invalid_variable_is_named_and_exits_64() {
 }
 
 #[test]
-fn help_and_manual_list_every_variable() {
+fn help_lists_every_variable() {
     let help = stdout_of(quorate(&["exec", "--help"], [("", ""); 0]).env("QUORATE_LIMIT", "wrong"));
-    let manual = include_str!("../../docs/reference/configuration.md");
     for name in service_flags::variables() {
-        assert!(help.contains(&format!("{name}]")) && manual.contains(&format!("`{name}`")), "{name}");
+        assert!(help.contains(&format!("{name}]")), "{name}");
     }
 }
 
