@@ -1,4 +1,4 @@
-//! The Python client of docs/libraries/http.md, as it stands there, and the clients of examples/leases.
+//! The clients of examples/leases, which docs/libraries/http.md describes.
 
 mod clients;
 
