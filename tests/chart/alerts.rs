@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+use quorate_testkit::candidate::{Launch, Voters, eventually};
 use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
@@ -113,13 +113,26 @@ fn rules_pass_prometheus_per_cluster_cases() {
     }
 }
 
+/// The labels that scrape configurations use in place of `namespace` and `pod`.
+pub const OTHER_SPELLINGS: [[&str; 2]; 3] = [
+    ["kubernetes_namespace", "kubernetes_pod_name"],
+    ["k8s_namespace_name", "k8s_pod_name"],
+    ["k8s_namespace_name", "pod_name"],
+];
+
 #[test]
 fn rules_know_other_spellings_of_namespace_and_pod() {
     let rules = rule_spec(&["--namespace=n", "--set=replicas=1"]);
     let cases = fs::read_to_string(repo_root().join("tests/chart/alerts-spellings.yaml")).unwrap();
-    assert_cases(&cases, &rules);
-    let others = cases.replace("kubernetes_namespace", "k8s_namespace_name");
-    assert_cases(&others.replace("kubernetes_pod_name", "pod_name"), &rules);
+    let (of_single_scrapes, _) = cases.split_once("  - name: one leader is scraped twice").unwrap();
+    for [namespace, pod] in OTHER_SPELLINGS {
+        // No job may repeat `pod` under this label.
+        let cases = if pod == "k8s_pod_name" { of_single_scrapes } else { &cases };
+        assert_cases(
+            &cases.replace("kubernetes_namespace", namespace).replace("kubernetes_pod_name", pod),
+            &rules,
+        );
+    }
 }
 
 #[test]
@@ -364,9 +377,13 @@ pub fn series(expression: &str) -> BTreeSet<String> {
     words.filter(is_series).map(str::to_owned).collect()
 }
 
-/// The names of series that a real candidate exports once it has led; with a publisher, whether or not the
-/// cluster is there.
+/// The names in [`exported_metrics`].
 pub fn exported_series() -> BTreeSet<String> {
+    series_names(&exported_metrics())
+}
+
+/// What a real candidate exports once it has led; with a publisher, whether or not the cluster is there.
+pub fn exported_metrics() -> String {
     let voters = Voters::warmed_up(3, quorate_testkit::TTL);
     let launch = Launch::new("candidate", voters.urls(), quorate_testkit::TTL);
     let place = [
@@ -377,12 +394,11 @@ pub fn exported_series() -> BTreeSet<String> {
     ];
     let agent = place.iter().fold(launch, |launch, (name, value)| launch.environment(name, value)).start();
     eventually("it leads", || agent.leads());
-    series_names(&agent)
+    agent.send_request("/metrics").1
 }
 
-fn series_names(agent: &Agent) -> BTreeSet<String> {
-    let text = agent.send_request("/metrics").1;
-    let lines = text.lines().filter(|line| line.starts_with("quorate_"));
+fn series_names(metrics: &str) -> BTreeSet<String> {
+    let lines = metrics.lines().filter(|line| line.starts_with("quorate_"));
     lines.filter_map(|line| line.split(['{', ' ']).next()).map(str::to_owned).collect()
 }
 
@@ -390,7 +406,7 @@ fn series_names(agent: &Agent) -> BTreeSet<String> {
 fn rules_use_only_existing_series() {
     let voters = Voters::new(3);
     let agent = Launch::agent("agent", voters.urls(), quorate_testkit::TTL).start();
-    let exported = &exported_series() | &series_names(&agent);
+    let exported = &exported_series() | &series_names(&agent.send_request("/metrics").1);
     let of_candidates = json!({"groups": [hosts::rules()["groups"][0]]});
     for spec in [rule_spec(&[]), rule_spec(&ELECTION_SET_ARGS), of_candidates] {
         let known = &exported | &recorded_by(&spec);

@@ -7,7 +7,9 @@ use std::fs;
 use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
-use super::alerts::{assert_cases, exported_series, recorded_series, series};
+use super::alerts::{
+    OTHER_SPELLINGS, assert_cases, exported_metrics, exported_series, recorded_series, series,
+};
 use super::harness::{chart, object, objects, rendered_with, tool, values};
 
 pub fn dashboard() -> Value {
@@ -265,6 +267,116 @@ fn overview_shows_two_leaders_of_election_that_spans_clusters() {
         [scraped_twice(place, "a", true, true), vec![json!({"series": spans, "values": "1 stale"})]].concat()
     });
     assert_panels(&input, &[panel_check("Leaders", 0, &[(EAST, 1), (WEST, 1), (r#"namespace="n""#, 2)])]);
+}
+
+#[test]
+fn overview_separates_twins_under_other_labels() {
+    for [namespace, pod] in OTHER_SPELLINGS {
+        let [down, healthy] = ["production", "staging"].map(|name| format!(r#"{namespace}="{name}""#));
+        let input = [
+            scraped_twice(&down, "a", false, false),
+            scraped_twice(&healthy, "a", true, true),
+            scraped_twice(&healthy, "b", false, true),
+        ];
+        let input = json!(input).to_string().replace(",pod=", &format!(",{pod}="));
+        let leader = &format!(r#"{healthy},{pod}="a""#);
+        let checks = [
+            panel_check("Leaders", 0, &[(&down, 0), (&healthy, 1)]),
+            panel_check("Leader", 0, &[(leader, 1)]),
+            panel_check("All elections", 3, &[(&down, 1), (leader, 2)]),
+        ];
+        assert_panels(&serde_json::from_str::<Vec<_>>(&input).unwrap(), &checks);
+    }
+}
+
+#[test]
+fn overview_counts_leader_once_if_one_scrape_repeats_name_of_pod() {
+    let place = r#"namespace="n""#;
+    for label in ["pod_name", "kubernetes_pod_name"] {
+        let repeating = format!(r#"{place},{label}="a""#);
+        let input = [place, &repeating].map(|place| scraped_twice(place, "a", true, true));
+        assert_panels(&input, &[panel_check("Leaders", 0, &[(place, 1)])]);
+    }
+}
+
+/// The labels of two candidates in `production-N` and one in `staging-N`, for each set-up N. The first set-up has the
+/// usual labels. In the last one, `namespace` overrules another label.
+fn candidates_of_all_set_ups() -> Vec<[String; 3]> {
+    let overruled = [r#"kubernetes_namespace="other",namespace"#, "pod"];
+    let set_ups = [["namespace", "pod"]].into_iter().chain(OTHER_SPELLINGS).chain([overruled]);
+    let candidates = |(index, [namespace, pod]): (usize, [&str; 2])| {
+        [("production", "a"), ("production", "b"), ("staging", "a")]
+            .map(|(stage, name)| format!(r#"{namespace}="{stage}-{index}",{pod}="{name}""#))
+    };
+    set_ups.enumerate().map(candidates).collect()
+}
+
+/// Every series rises, so that every query has a result.
+#[test]
+fn every_query_has_same_result_under_other_labels() {
+    let all = expressions(&dashboard());
+    let needed: BTreeSet<_> = all.iter().flat_map(|expression| series(expression)).collect();
+    let recorded: Vec<_> =
+        recorded_series().iter().map(|name| format!(r#"{name}{{election="orders",shard="s"}}"#)).collect();
+    let metrics = exported_metrics();
+    let lines = metrics.lines().chain(recorded.iter().map(String::as_str));
+    let samples = lines.filter_map(|line| line.rsplit_once('}')?.0.split_once('{'));
+    let set_ups = candidates_of_all_set_ups();
+    let mut input = Vec::new();
+    for (name, own) in samples.filter(|(name, _)| needed.contains(*name)) {
+        let series = |candidate| json!({"series": format!("{name}{{{candidate},{own}}}"), "values": "1+1x2"});
+        input.extend(set_ups.iter().flatten().map(series));
+    }
+
+    let mut checks = Vec::new();
+    for (expression, chosen) in
+        all.iter().flat_map(|one| [(one, "production"), (one, "(production|staging)")])
+    {
+        let query = |set_up: usize| {
+            let expression = expression.replace("$namespace", &format!("{chosen}-{set_up}"));
+            expression.replace("$election", ".*").replace("$__rate_interval", "5m")
+        };
+        for set_up in 1..set_ups.len() {
+            // The order of a sum changes its last digits.
+            let is_same = |total| format!("abs({total}({}) - {total}({})) < 1e-6", query(set_up), query(0));
+            let differs = format!("absent({} and {})", is_same("count"), is_same("sum"));
+            checks.push(json!({"expr": differs, "eval_time": "1m", "exp_samples": []}));
+        }
+    }
+    assert_panels(&[input], &checks);
+}
+
+#[test]
+fn namespaces_can_be_chosen_under_all_labels() {
+    let set_ups = candidates_of_all_set_ups();
+    let series = |candidate| json!({"series": format!("quorate_set_size{{{candidate}}}"), "values": "1x2"});
+    let sample = |name| json!({"labels": format!(r#"{{namespace="{name}"}}"#), "value": 1});
+    let names =
+        (0..set_ups.len()).flat_map(|index| [format!("production-{index}"), format!("staging-{index}")]);
+
+    let dashboard = dashboard();
+    let query = dashboard["templating"]["list"][1]["query"]["query"].as_str().unwrap();
+    let query = query.strip_prefix("query_result").unwrap().replace("$__range", "1h");
+    let check =
+        json!({"expr": query, "eval_time": "30m", "exp_samples": names.map(sample).collect::<Vec<_>>()});
+    assert_panels(&[set_ups.iter().flatten().map(series).collect()], &[check]);
+}
+
+#[test]
+fn legends_and_columns_show_other_labels() {
+    let dashboard = dashboard();
+    for (usual, other) in
+        OTHER_SPELLINGS.into_iter().flat_map(|labels| ["namespace", "pod"].into_iter().zip(labels))
+    {
+        for panel in panels(&dashboard) {
+            let columns = &panel["transformations"][1]["options"]["renameByName"];
+            assert_eq!(columns[usual], columns[other]);
+            for target in panel["targets"].as_array().unwrap() {
+                let shows = |label| target["legendFormat"].to_string().contains(&format!("{{{{{label}}}}}"));
+                assert_eq!(shows(usual), shows(other), "{target}");
+            }
+        }
+    }
 }
 
 /// Only the rules for hosts keep the label `job`. They count hosts that share `pod` and `instance`, and

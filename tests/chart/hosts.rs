@@ -136,7 +136,7 @@ fn monitoring_guide_shows_leader_churn_alert_and_dashboard() {
     for series in [
         "quorate:lease_churn{",
         "quorate:lease_churn_threshold{",
-        "sum by (cluster, namespace, pod, election) (",
+        "kubernetes_pod_name, election) (",
     ] {
         assert!(filled.iter().any(|expression| expression.contains(series)), "{series}");
     }
