@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Voters as Servers, eventually, has_lease};
-use quorate_testkit::manual::DocumentedOutput;
+use quorate_testkit::manual::{DocumentedOutput, blocks};
 use quorate_testkit::process::Process;
 
 use crate::{TTL, WAIT_TIMEOUT};
@@ -43,7 +43,7 @@ impl Program {
 
     fn lead(servers: &Servers) -> Self {
         let mut command = Command::new(program("lead"));
-        command.arg("orders").env_clear().env("QUORATE_VOTERS", voters_variable(servers.urls()));
+        command.env_clear().env("QUORATE_VOTERS", voters_variable(servers.urls()));
         Self::spawn(command.env("QUORATE_TIMING_TTL", "2s"))
     }
 
@@ -84,6 +84,29 @@ fn lead_example_survives_handover_and_failover() {
     second.process.signal(Signal::SIGKILL);
     assert!(third.term() > next);
     third.line("acting in term ");
+}
+
+#[test]
+fn lead_example_finishes_running_action_before_handover() {
+    let servers = Servers::warmed_up(3, TTL);
+    for signal in [Signal::SIGTERM, Signal::SIGINT] {
+        let mut leader = Program::lead(&servers);
+        leader.line("acting in term ");
+        leader.process.signal(signal);
+        let lines: Vec<_> = leader.lines.iter().collect();
+        assert!(lines.ends_with(&["done".to_owned(), "released".to_owned()]), "{lines:?}");
+        assert!(leader.process.wait().unwrap().success());
+        assert!(!servers.servers.iter().any(has_lease));
+    }
+}
+
+/// The tests above run the file, and so these copies of it.
+#[test]
+fn first_example_of_manual_and_api_is_lead_example() {
+    let (_, program) = include_str!("../../examples/lead.rs").split_once("\n\n").unwrap();
+    assert_eq!(blocks("libraries/rust.md", "rust")[0], program);
+    let api = include_str!("../../src/lib.rs").replace("//! ", "").replace("//!", "");
+    assert_eq!(api.split("```").nth(1).unwrap().strip_prefix("no_run\n"), Some(program));
 }
 
 #[test]

@@ -144,8 +144,7 @@ fn pod_from_guide_authenticates_to_bundled_voters() {
 fn from_env_errors_name_variables_and_hide_passwords() {
     let refusal = |variables: &[(&str, &str)]| {
         let mut command = Command::new(program("lead"));
-        outcome(command.arg("orders").env_clear().envs(variables.iter().copied()).output().unwrap())
-            .unwrap_err()
+        outcome(command.env_clear().envs(variables.iter().copied()).output().unwrap()).unwrap_err()
     };
     let message = refusal(&[]);
     assert!(message.contains("set QUORATE_VOTERS=") && !message.contains("--"), "{message}");
