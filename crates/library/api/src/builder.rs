@@ -35,6 +35,20 @@ use super::voters::Voters;
 pub(super) static DISCARD_LOGS: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber::new()));
 
 /// Describes a candidate before it starts. Voters from `Voters::from_env` bring their own defaults.
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # use std::time::Duration;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// let mut election = quorate::Election::builder("orders")
+///     .identity("orders-1")
+///     .ttl(Duration::from_secs(15))
+///     .stop_grace(Duration::from_secs(5))
+///     .start(&voters)?;
+/// # election.campaign().await?.resign().await;
+/// # Ok(()) });
+/// ```
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct ElectionBuilder {
@@ -158,6 +172,20 @@ impl ElectionBuilder {
 
     /// Makes this candidate take over from a leader with a lower priority, once the candidate has been able
     /// to lead for the time `after`. By default the candidate waits until that leadership ends.
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # use std::time::Duration;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// // Only in the preferred site.
+    /// let mut election = quorate::Election::builder("orders")
+    ///     .priority(100)
+    ///     .failback_after(Duration::from_mins(10))
+    ///     .start(&voters)?;
+    /// # election.campaign().await?.resign().await;
+    /// # Ok(()) });
+    /// ```
     pub fn failback_after(mut self, after: Duration) -> Self {
         self.failback = Some(after);
         self

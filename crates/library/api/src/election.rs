@@ -44,6 +44,17 @@ enum GiveUpPolicy {
 /// The candidate watches the voters from its start, and campaigns when [`campaign`](Self::campaign) is
 /// called. Dropping the `Election` stops the candidate, once every [`Leadership`] that it returned has been
 /// dropped.
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// let mut election = quorate::Election::builder("migration").start(&voters)?;
+/// election.lead(|leadership| migrate(leadership.term())).await?;
+/// election.end().await;
+/// # Ok(()) });
+/// # async fn migrate(_: u64) {}
+/// ```
 pub struct Election {
     inner: Arc<SharedElection>,
 }
@@ -111,6 +122,21 @@ impl Election {
     /// the program has something else to do. While too few voters can be reached, the campaign waits;
     /// [`status`](Self::status) shows which voters fail, and why.
     ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// # let mut election = quorate::Election::builder("orders").start(&voters)?;
+    /// let leadership = election.campaign().await?;
+    /// tokio::select! {
+    ///     () = send_reports(leadership.term()) => {}
+    ///     reason = leadership.wait() => eprintln!("stopped early: {reason:?}"),
+    /// }
+    /// leadership.resign().await;
+    /// # Ok(()) });
+    /// # async fn send_reports(_: u64) {}
+    /// ```
+    ///
     /// # Errors
     ///
     /// [`Error::StillHeld`], [`Error::Ended`]. [`Error::OtherVoters`] or [`Error::OtherFormat`] while no
@@ -123,6 +149,25 @@ impl Election {
     /// As [`campaign`](Self::campaign), but for at most `limit`, even if no voter responds. Zero is a single
     /// try: it gives up as soon as the voters show that it would have to wait, or after four times the
     /// [`voter_timeout`](ElectionBuilder::voter_timeout).
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # use std::time::Duration;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// # let mut other = quorate::Election::builder("orders").start(&voters)?;
+    /// # let _leader = other.campaign().await?;
+    /// # let mut election = quorate::Election::builder("orders").start(&voters)?;
+    /// match election.campaign_within(Duration::ZERO).await {
+    ///     Ok(leadership) => {
+    ///         println!("elected in term {}", leadership.term());
+    ///         leadership.resign().await;
+    ///     }
+    ///     Err(quorate::Error::Locked { holder, .. }) => println!("led by {holder:?}"),
+    ///     Err(error) => return Err(error.into()),
+    /// }
+    /// # Ok(()) });
+    /// ```
     ///
     /// # Errors
     ///
@@ -288,6 +333,20 @@ impl Election {
 
     /// A snapshot of the candidate's view of the election and the voters, for display or serialisation as
     /// JSON.
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// # let mut election = quorate::Election::builder("orders").start(&voters)?;
+    /// # let leadership = election.campaign().await?;
+    /// for voter in election.status().voter {
+    ///     if let Some(error) = voter.error {
+    ///         eprintln!("voter {}: {error}", voter.name);
+    ///     }
+    /// }
+    /// # Ok(()) });
+    /// ```
     #[must_use]
     pub fn status(&self) -> Snapshot {
         self.inner.handle.view().snapshot(clock::now())
@@ -387,7 +446,7 @@ impl Drop for SharedElection {
 /// Sleeps for `duration`, without counting the time by which this process runs late. A try thus waits for the
 /// voters, and not for its own process: a stall of any length costs it only one step.
 async fn sleep_while_running(duration: Duration) {
-    /// A try gets at least this many turns on the CPU. A poll and an attempt need about five, so a few attempts
+    /// A try is scheduled at least this many times. A poll and an attempt need about five, so a few attempts
     /// may fail.
     const STEPS: u32 = 20;
     let mut steps = interval(duration / STEPS);

@@ -72,6 +72,36 @@ pub enum Balance {
 ///
 /// Dropping the set hands all elections over, as [`end`](Self::end) does, but does not wait for the
 /// handovers.
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// use quorate::{Assignment, Elections};
+///
+/// let mut shards = Elections::builder((0..4).map(|shard| format!("shard-{shard}"))).start(&voters)?;
+/// let mut running = std::collections::HashMap::new();
+/// loop {
+///     match shards.next().await? {
+///         Assignment::Lead(leadership) => {
+///             let consumer = start_consumer(leadership.election(), leadership.term());
+///             running.insert(leadership.election().to_owned(), (consumer, leadership));
+///         }
+///         Assignment::Stop { election, .. } => {
+///             if let Some((consumer, leadership)) = running.remove(&election) {
+///                 consumer.stop().await;
+///                 tokio::spawn(leadership.resign());
+///             }
+///         }
+///         _ => {}
+///     }
+/// #   if running.len() == 4 { break }
+/// }
+/// # Ok(()) });
+/// # struct Consumer;
+/// # impl Consumer { async fn stop(self) {} }
+/// # fn start_consumer(_: &str, _: u64) -> Consumer { Consumer }
+/// ```
 pub struct Elections {
     names: watch::Sender<BTreeSet<String>>,
     assignments: mpsc::UnboundedReceiver<Message>,
@@ -121,6 +151,21 @@ impl Elections {
     /// Replaces the names of the set's elections. Elections in both the old and the new set go on
     /// undisturbed. If the program leads an election that is removed, [`next`](Self::next) tells it to stop.
     /// Programs with different names do not spread the elections evenly.
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// use quorate::{Assignment, Elections};
+    ///
+    /// let mut tenants = Elections::builder(["acme"]).start(&voters)?;
+    /// let Assignment::Lead(acme) = tenants.next().await? else { unreachable!() };
+    ///
+    /// tenants.set_names(["acme", "globex"])?;
+    /// let Assignment::Lead(globex) = tenants.next().await? else { unreachable!() };
+    /// assert_eq!([acme.election(), globex.election()], ["acme", "globex"]);
+    /// # Ok(()) });
+    /// ```
     ///
     /// # Errors
     ///
@@ -178,6 +223,20 @@ impl fmt::Debug for Elections {
 }
 
 /// Describes how a program takes part in a set of elections.
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # use std::time::Duration;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// let mut shards = quorate::Elections::builder(["shard-0", "shard-1", "shard-2"])
+///     .name("shards")
+///     .weight(2)
+///     .each(|election| election.identity("big-host").ttl(Duration::from_secs(15)))
+///     .start(&voters)?;
+/// # shards.next().await?;
+/// # Ok(()) });
+/// ```
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct ElectionsBuilder {

@@ -14,6 +14,23 @@ use quorate_runtime::{ElectionError, HELD_ON_FORMER_SERVER, Leader, seconds};
 ///
 /// The error of a single voter is not returned as an `Error`: it is logged and shown by
 /// [`Election::status`](crate::Election::status), and the voter is polled again. No message holds a password.
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// # let _other = voters.lock("invoice-42").take().await?;
+/// use quorate::Error;
+///
+/// let http_status = match voters.lock("invoice-42").try_take().await {
+///     Ok(_lock) => 200,
+///     Err(Error::Locked { .. }) => 409,
+///     Err(Error::VotersMissing { .. } | Error::VotersStarted { .. } | Error::Overloaded { .. }) => 503,
+///     Err(_) => 500,
+/// };
+/// # assert_eq!(http_status, 409);
+/// # Ok(()) });
+/// ```
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {

@@ -26,6 +26,27 @@ use tokio::sync::{broadcast, watch};
 ///
 /// An event may be outdated when it is read. To decide whether work may run, check the
 /// [`Leadership`](crate::Leadership).
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// # let mut election = quorate::Election::builder("orders").start(&voters)?;
+/// # let leadership = election.campaign().await?;
+/// use quorate::EventKind;
+///
+/// let mut events = election.observer().events();
+/// # leadership.resign().await;
+/// # election.end().await;
+/// while let Some(event) = events.next().await {
+///     match event.kind {
+///         EventKind::Elected => println!("leading in term {:?}", event.term),
+///         EventKind::Lost => eprintln!("lost the lease: {:?}", event.reason),
+///         _ => {}
+///     }
+/// }
+/// # Ok(()) });
+/// ```
 #[must_use]
 pub struct Events {
     stream: BoxStream<'static, Event>,

@@ -22,12 +22,13 @@ impl Election {
     /// future** as soon as [`Leadership::wait`] returns. Then it resigns and campaigns again. If the work
     /// returns while it [may still work](Leadership::may_work), the method resigns and returns the result.
     ///
-    /// Dropping this future drops the work and resigns, too. So a program stops like this:
+    /// Dropping this future drops the work and resigns, too. **That ends a running action at its next await:**
     ///
     /// ```
+    /// # use quorate_api as quorate;
     /// # quorate_testkit::doctest::run(async |urls| {
-    /// # let voters = quorate_api::Voters::new(urls)?;
-    /// # let mut election = quorate_api::Election::builder("orders").start(&voters)?;
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// # let mut election = quorate::Election::builder("orders").start(&voters)?;
     /// let leading = election.lead(|leadership| async move {
     ///     while leadership.may_work() {
     ///         write_one_order(leadership.term()).await;
@@ -39,9 +40,41 @@ impl Election {
     /// }
     /// election.end().await;
     /// # Ok(()) });
-    /// # static WRITTEN: tokio::sync::Notify = tokio::sync::Notify::const_new();
-    /// # async fn write_one_order(_: u64) { WRITTEN.notify_one(); tokio::task::yield_now().await }
-    /// # async fn shutdown_signal() { WRITTEN.notified().await }
+    /// # static BEGUN: tokio::sync::Notify = tokio::sync::Notify::const_new();
+    /// # async fn write_one_order(_: u64) { BEGUN.notify_one(); std::future::pending().await }
+    /// # async fn shutdown_signal() { BEGUN.notified().await }
+    /// ```
+    ///
+    /// To let the action finish, spawn the work as a task:
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # use std::time::Duration;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// # let mut election = quorate::Election::builder("orders").start(&voters)?;
+    /// let leading = election.lead(|leadership| {
+    ///     tokio::spawn(async move {
+    ///         while leadership.may_work() {
+    ///             write_one_order(leadership.term()).await;
+    ///         }
+    ///     })
+    /// });
+    /// tokio::select! {
+    ///     result = leading => result??,
+    ///     () = shutdown_signal() => {}
+    /// }
+    /// election.end().await; // Waits for the task.
+    /// # assert!(FINISHED.get().is_some());
+    /// # Ok(()) });
+    /// # static BEGUN: tokio::sync::Notify = tokio::sync::Notify::const_new();
+    /// # static FINISHED: std::sync::OnceLock<()> = std::sync::OnceLock::new();
+    /// # async fn write_one_order(_: u64) {
+    /// #     BEGUN.notify_one();
+    /// #     tokio::time::sleep(Duration::from_millis(100)).await;
+    /// #     FINISHED.get_or_init(|| ());
+    /// # }
+    /// # async fn shutdown_signal() { BEGUN.notified().await }
     /// ```
     ///
     /// **Dropping a future does not stop the tasks and threads that it has spawned**, and a task that is

@@ -32,6 +32,31 @@ use super::leadership_slot::SlotState;
 /// - Dropping the last clone without `resign`, as a panic or an aborted task does, proves nothing about
 ///   requests that are still on their way. The lease is kept until the last reported validity has passed, at
 ///   most about one TTL, and released then.
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// # let mut election = quorate::Election::builder("orders").start(&voters)?;
+/// let leadership = election.campaign().await?;
+/// for queue in ["mail", "invoices"] {
+///     let leadership = leadership.clone();
+///     tokio::spawn(async move {
+///         while leadership.may_work() {
+///             handle_next(queue, leadership.term()).await;
+///         }
+///     });
+/// }
+/// tokio::select! {
+///     _ = leadership.wait() => {}
+///     () = shutdown_signal() => {}
+/// }
+/// leadership.resign().await; // Returns after both tasks have ended.
+/// # Ok(()) });
+/// # static BEGUN: tokio::sync::Notify = tokio::sync::Notify::const_new();
+/// # async fn handle_next(_: &str, _: u64) { BEGUN.notify_one(); tokio::task::yield_now().await }
+/// # async fn shutdown_signal() { BEGUN.notified().await }
+/// ```
 #[derive(Clone)]
 #[must_use = "leadership is given up when this is dropped"]
 pub struct Leadership {
@@ -63,6 +88,20 @@ impl Leadership {
 
     /// The fencing token: larger than that of every leadership completed before. Send it with every write,
     /// and let the resource refuse smaller ones. Stays below 2⁵³.
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// # let mut election = quorate::Election::builder("orders").start(&voters)?;
+    /// let first = election.campaign().await?;
+    /// let old_term = first.term();
+    /// first.resign().await;
+    ///
+    /// let second = election.campaign().await?;
+    /// assert!(second.term() > old_term);
+    /// # Ok(()) });
+    /// ```
     #[must_use]
     pub fn term(&self) -> u64 {
         self.guard.term
@@ -94,6 +133,19 @@ impl Leadership {
 
     /// How long this program certainly leads from now on, renewed or not; zero if it does not lead. Use it to
     /// limit the timeout of every request that must not outlive the leadership.
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// # let mut election = quorate::Election::builder("orders").start(&voters)?;
+    /// # let leadership = election.campaign().await?;
+    /// if leadership.may_work() {
+    ///     tokio::time::timeout(leadership.remaining(), write_one_order(leadership.term())).await?;
+    /// }
+    /// # Ok(()) });
+    /// # async fn write_one_order(_: u64) {}
+    /// ```
     #[must_use]
     pub fn remaining(&self) -> Duration {
         let Some(claim) = self.guard.claim() else { return Duration::ZERO };
@@ -110,6 +162,20 @@ impl Leadership {
     /// Keep a clone during the operation, and finish within [`remaining`](Self::remaining). No handover ends
     /// that time early, because the lease is not released while a clone exists. The call does not delay a
     /// [`resign`](Self::resign).
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// # let mut election = quorate::Election::builder("orders").start(&voters)?;
+    /// # let leadership = election.campaign().await?;
+    /// // A mail server cannot compare terms.
+    /// if leadership.verify().await {
+    ///     tokio::time::timeout(leadership.remaining(), send_mail()).await?;
+    /// }
+    /// # Ok(()) });
+    /// # async fn send_mail() {}
+    /// ```
     #[must_use]
     pub async fn verify(&self) -> bool {
         self.guard.inner.verifier.confirms(self.guard.term).await && self.holds()
@@ -125,6 +191,25 @@ impl Leadership {
     ///
     /// The timer runs in the calling task, so it is on time even if the task that renews is not. May be
     /// called by any number of tasks, and dropping the future changes nothing.
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// # let mut election = quorate::Election::builder("orders").start(&voters)?;
+    /// # let leadership = election.campaign().await?;
+    /// # let resigning = tokio::spawn(leadership.clone().resign());
+    /// let server = start_server(leadership.term());
+    /// let reason = leadership.wait().await;
+    /// println!("stopping: {reason:?}");
+    /// server.shut_down().await;
+    /// leadership.resign().await;
+    /// # resigning.await?;
+    /// # Ok(()) });
+    /// # struct Server;
+    /// # impl Server { async fn shut_down(self) {} }
+    /// # fn start_server(_: u64) -> Server { Server }
+    /// ```
     pub async fn wait(&self) -> EndReason {
         let reason = tokio::select! {
             biased;

@@ -73,6 +73,21 @@ impl Voters {
 }
 
 /// Describes a lock before it is taken.
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # use std::time::Duration;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// let lock = voters
+///     .lock("nightly-export")
+///     .identity("exporter-1")
+///     .wait(Duration::from_secs(30))
+///     .hold_at_most(Duration::from_hours(1))
+///     .take()
+///     .await?;
+/// # Ok(()) });
+/// ```
 #[derive(Clone, Debug)]
 #[must_use = "nothing is locked before `take` or `try_take`"]
 pub struct LockBuilder {
@@ -144,7 +159,7 @@ impl LockBuilder {
         self
     }
 
-    /// Takes the lock, and waits while somebody else has it. Waiters take turns, in the order of their
+    /// Takes the lock, and waits while somebody else has it. Waiters get their turn in the order of their
     /// arrival; tasks of one program share one place in that queue. The call logs a warning if it waits for
     /// voters that have just been started or for a holder that may have crashed, or without a limit for
     /// voters that do not respond.
@@ -180,6 +195,17 @@ impl LockBuilder {
     /// With a limit of [`wait`](Self::wait) the try waits up to that limit for voters, and for a crashed
     /// holder whose lease has expired.
     ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// let lock = voters.lock("invoice-42").take().await?;
+    ///
+    /// let second = voters.lock("invoice-42").try_take().await;
+    /// assert!(matches!(second, Err(quorate::Error::Locked { .. })));
+    /// # Ok(()) });
+    /// ```
+    ///
     /// # Errors
     ///
     /// As [`take`](Self::take).
@@ -188,6 +214,21 @@ impl LockBuilder {
     }
 
     /// As [`try_take`](Self::try_take), with an error that also says when to try again.
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # use std::time::Duration;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// # let _other = voters.lock("invoice-42").take().await?;
+    /// match voters.lock("invoice-42").try_take_explained().await {
+    ///     Ok(lock) => pay(lock).await,
+    ///     Err(refused) => requeue_after(refused.retry_in.unwrap_or(Duration::from_secs(1))),
+    /// }
+    /// # Ok(()) });
+    /// # async fn pay(_: quorate::Lock) {}
+    /// # fn requeue_after(_: Duration) {}
+    /// ```
     ///
     /// # Errors
     ///
@@ -301,6 +342,23 @@ fn is_try_lock(if_held: IfHeld, wait: Option<Duration>) -> bool {
 /// **Dropping the guard releases the lock**, in the background: so does an early return by `?`, a panic, or a
 /// future that is cancelled. Requests sent by then may still arrive; [`term`](Self::term) lets a resource
 /// refuse them.
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # use std::time::Duration;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// async fn pay(voters: &quorate::Voters, invoice: &str) -> Result<(), Box<dyn std::error::Error>> {
+///     let lock = voters.lock(invoice).wait(Duration::from_secs(15)).take().await?;
+///     // An error here releases the lock, too.
+///     tokio::time::timeout(lock.remaining(), write_payment(lock.term())).await?;
+///     lock.release().await;
+///     Ok(())
+/// }
+/// # pay(&voters, "invoice-42").await?;
+/// # Ok(()) });
+/// # async fn write_payment(_: u64) {}
+/// ```
 #[must_use = "a lock is released when it is dropped"]
 pub struct Lock {
     leadership: Leadership,
@@ -373,6 +431,21 @@ impl Lock {
     /// this process did not run, or [`hold_at_most`](LockBuilder::hold_at_most) has passed. Stop the work
     /// then. At least three tenths of the TTL are left for that, unless the process was suspended or a
     /// majority of voters lost its data.
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # use std::time::Duration;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// let lock = voters.lock("export").hold_at_most(Duration::from_millis(100)).take().await?;
+    /// tokio::select! {
+    ///     () = export_that_hangs() => {}
+    ///     reason = lock.lost() => eprintln!("export stopped: {reason:?}"),
+    /// }
+    /// lock.release().await;
+    /// # Ok(()) });
+    /// # async fn export_that_hangs() { std::future::pending().await }
+    /// ```
     pub async fn lost(&self) -> EndReason {
         self.leadership.wait().await
     }

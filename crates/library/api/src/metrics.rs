@@ -29,6 +29,19 @@ const MAX_ELECTIONS_WITH_OWN_SERIES: usize = 100;
 /// Needs the cargo feature `metrics`, which is on by default. With the feature `prometheus-0-14`, this is also a
 /// `Collector` of that version of the crate `prometheus`, so you can add a clone to your own `Registry`. A
 /// registry accepts only one, so use the same `Metrics` for all elections.
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// let metrics = quorate::Metrics::new();
+/// let mut election = quorate::Election::builder("orders").metrics(&metrics).start(&voters)?;
+/// let leadership = election.campaign().await?;
+///
+/// // The body of your route `/metrics`.
+/// assert!(metrics.render().contains(r#"quorate_is_leader{election="orders"} 1"#));
+/// # Ok(()) });
+/// ```
 #[derive(Clone, Default)]
 pub struct Metrics {
     sources: Arc<Mutex<BTreeMap<String, Source>>>,

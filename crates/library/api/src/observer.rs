@@ -14,6 +14,20 @@ use super::events::Events;
 ///
 /// Get an observer from [`Election::observer`](crate::Election::observer) or
 /// [`Elections::observer`](crate::Elections::observer).
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// let mut election = quorate::Election::builder("orders").identity("orders-1").start(&voters)?;
+/// let observer = election.observer();
+/// // For a status page, which cannot borrow the election during a campaign.
+/// let leader_name = move || observer.leader()?.identity;
+///
+/// let leadership = election.campaign().await?;
+/// assert_eq!(leader_name().as_deref(), Some("orders-1"));
+/// # Ok(()) });
+/// ```
 #[derive(Clone)]
 pub struct Observer {
     handle: driver::ElectionHandle,

@@ -51,6 +51,17 @@ impl Voters {
     /// There must be one, three, five, seven or nine voters. Their names are written into the voters' records
     /// and must be the same at all candidates. A voter keeps its name for good.
     ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// let voters = quorate::Voters::new([
+    ///     ("a", "redis://redis-a:6379"),
+    ///     ("b", "redis://redis-b:6379"),
+    ///     ("c", "redis://redis-c:6379"),
+    /// ])?;
+    /// assert!(voters.names().eq(["a", "b", "c"]));
+    /// # Ok::<(), quorate::Error>(())
+    /// ```
+    ///
     /// # Errors
     ///
     /// [`Error::Setting`] for the first invalid setting.
@@ -137,6 +148,19 @@ impl fmt::Debug for Voters {
 
 /// Builds [`Voters`]. Credentials and certificates apply to all voters. A URL may bring a user and a password
 /// of its own, unless the builder also sets them.
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # let password = "secret";
+/// let voters = quorate::Voters::builder()
+///     .voter("a", "rediss://redis-a")
+///     .voter("b", "rediss://redis-b")
+///     .voter("c", "rediss://redis-c")
+///     .username("quorate")
+///     .password(password)
+///     .build()?;
+/// # Ok::<(), quorate::Error>(())
+/// ```
 #[derive(Clone, Debug, Default)]
 #[must_use]
 pub struct VotersBuilder {

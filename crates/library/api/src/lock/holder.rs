@@ -42,6 +42,17 @@ impl LockBuilder {
     /// crashed counts as the holder until its lease has expired. Use the result for display: only taking the
     /// lock excludes others.
     ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// let lock = voters.lock("invoice-42").identity("billing-1").take().await?;
+    ///
+    /// let holder = voters.lock("invoice-42").holder().await?;
+    /// assert_eq!(holder.and_then(|holder| holder.identity).as_deref(), Some("billing-1"));
+    /// # Ok(()) });
+    /// ```
+    ///
     /// # Errors
     ///
     /// [`Error::HolderUnknown`] if the voters cannot tell. [`Error::Locked`] without a holder if another kind

@@ -55,6 +55,22 @@ pub struct LocksBuilder {
 
 /// Several locks that this program has, until they are released or go out of scope. Each has a term of its
 /// own.
+///
+/// ```
+/// # use quorate_api as quorate;
+/// # use std::time::Duration;
+/// # quorate_testkit::doctest::run(async |urls| {
+/// # let voters = quorate::Voters::new(urls)?;
+/// let accounts = voters.lock_all(["account-7", "account-3"]).wait(Duration::from_secs(15)).take().await?;
+/// let term_of = |name| accounts.get(name).map(quorate::Lock::term);
+/// tokio::select! {
+///     () = transfer(term_of("account-7"), term_of("account-3")) => {}
+///     reason = accounts.lost() => eprintln!("transfer stopped: {reason:?}"),
+/// }
+/// accounts.release().await;
+/// # Ok(()) });
+/// # async fn transfer(from: Option<u64>, to: Option<u64>) { assert!(from.and(to).is_some()) }
+/// ```
 #[derive(Debug)]
 #[must_use = "locks are released when they are dropped"]
 pub struct Locks {

@@ -20,6 +20,20 @@ impl LockBuilder {
     ///
     /// A caller gets the lowest free slot, or waits for whichever is released first. If processes give
     /// different limits, the largest applies.
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// let exports = voters.lock("exports").limit(2);
+    /// let first = exports.clone().take().await?;
+    /// let second = exports.clone().take().await?;
+    /// assert_ne!(first.slot(), second.slot());
+    ///
+    /// let third = exports.try_take().await;
+    /// assert!(matches!(third, Err(quorate::Error::AllLocked { .. })));
+    /// # Ok(()) });
+    /// ```
     pub fn limit(mut self, holders: usize) -> Self {
         self.limit = holders;
         self
