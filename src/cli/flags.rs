@@ -9,6 +9,7 @@ use quorate_config::keys::{
     CONFIG_FILE_VARIABLE, ELECTION, FORMER_VOTERS, KEYS, Key, SOCKET, SOCKET_MODE, VOTER_LISTS, VOTERS,
     environment_name, find,
 };
+use quorate_config::masking::masked;
 use quorate_config::{Flags, LIST_SEPARATOR, NameRequirement, duration};
 use quorate_host::files;
 
@@ -102,7 +103,21 @@ fn argument_for_key(key: &Key) -> Option<Arg> {
 
 /// The positional `ELECTION` argument, for commands that act on an election.
 pub(super) fn election_name() -> Arg {
-    Arg::new(NAME).value_name("ELECTION").conflicts_with(ELECTION).help("The same as --election")
+    let argument = Arg::new(NAME).value_name("ELECTION").value_parser(parse_positional_name);
+    argument.conflicts_with(ELECTION).help("The same as --election")
+}
+
+/// Refuses a voter that lacks its flag, as in `--voter a=URL b=URL`. As an election's name it would be printed with
+/// its password.
+pub(super) fn parse_positional_name(text: &str) -> Result<String, &'static str> {
+    // An `@` alone is common in names, such as `mail@eu`.
+    let has_secret = text.contains([':', '=', ' ']) && masked(text) != text;
+    if has_secret || text.contains("://") {
+        return Err(
+            "it looks like the address of a voter: put --voter before each, or --election before such a name",
+        );
+    }
+    Ok(text.to_owned())
 }
 
 /// Hides the flags that only candidates need from the help of a command that only polls voters. The flags are

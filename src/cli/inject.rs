@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use clap::{ArgGroup, Args, ValueEnum};
+use quorate_config::masking::masked;
 use quorate_host::files;
 use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters, default_image};
 use quorate_registry::Registries;
@@ -91,7 +92,7 @@ pub(super) struct InjectArguments {
     /// The same as --mode agent. The containers find its socket by `QUORATE_SOCKET`
     #[arg(long, conflicts_with_all = ["mode", "remove"])]
     agent: bool,
-    /// Which pods are Ready. Readiness gates traffic and stops no work. leader also sets an update strategy
+    /// Which pods are Ready. Readiness routes traffic and stops no work. leader also sets an update strategy
     /// that lets rollouts finish [default: candidate]
     #[arg(long, value_enum, value_name = "WHO")]
     readiness: Option<ReadinessFlag>,
@@ -235,7 +236,9 @@ fn read(file: &Path) -> anyhow::Result<String> {
     if is_stdin && io::stdin().is_terminal() {
         bail!("no manifests: name a file, or pipe them in");
     }
-    let name = if is_stdin { "standard input".into() } else { file.display().to_string() };
+    // A voter that lacks its flag is taken for the file.
+    let path = file.to_string_lossy();
+    let name = if is_stdin { "standard input".into() } else { masked(&path) };
     let mut bytes = Vec::new();
     let mut read = |from: &mut dyn Read| from.take(INPUT_LIMIT_BYTES + 1).read_to_end(&mut bytes);
     let length =

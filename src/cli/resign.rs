@@ -32,7 +32,7 @@ pub(super) struct ResignArguments {
     #[arg(long, value_name = "NAME")]
     election: Vec<String>,
     /// The same as --election
-    #[arg(value_name = "ELECTION", conflicts_with_all = ["election", "all"])]
+    #[arg(value_name = "ELECTION", value_parser = super::flags::parse_positional_name, conflicts_with_all = ["election", "all"])]
     name: Option<String>,
     /// Ask every quorate process on this host, whatever its elections and its port. This also stops cron jobs
     /// that are running
@@ -68,17 +68,11 @@ Examples:
   # the configured election; also lists what else this host still leads
   quorate resign
 
-  # choose by election, if several candidates run on this host
-  quorate resign reports
-
   # only some of a candidate's elections
   quorate resign --election shard-7 --election=shard-{10..19}
 
   # in a pod
   kubectl exec orders-7c9f-x2x4v -- /quorate resign
-
-  # in a pod of the chart's mode: exec
-  kubectl exec orders-7c9f-x2x4v -- /opt/quorate/quorate resign
 
   # a candidate on another host, whose http.resignTokenFile holds this token
   quorate resign --address 10.1.2.3:9797 --token-file token
@@ -86,9 +80,8 @@ Examples:
   # the same without this program
   curl -X POST 'http://localhost:9797/resign?election=orders&forMs=30000'
 
-The leader stops its work, releases the lease, notifies the other candidates, and does not campaign for the \
-given time. Another candidate takes over; if there is none, nobody leads. A standby does not campaign for that \
-time either. Of several waits, the longest applies. A candidate accepts this from its own host, or from anyone who has its token.
+The leader stops its work, and releases the lease. If there is no other candidate, nobody leads. A standby also stops \
+campaigning for the given time. Of several waits, the longest applies.
 
 Exits with 0 when the candidate does not lead any more, and with 1 if it refuses, does not respond, or belongs to another election. \
 With --all it exits with 0 when nothing leads on this host any more. With --for 0 it exits with 0 when the wait has ended.";

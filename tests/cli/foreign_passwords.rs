@@ -60,6 +60,39 @@ fn library_does_not_show_password() {
     assert_no_leak(with_passwords(20).into_iter().map(output));
 }
 
+/// The flag `--voter` takes one value, so a second one after it is the command's positional argument.
+fn outputs_with_stray_voter(commands: &[&str], addresses: &[String]) -> Vec<(String, String)> {
+    let run = |line: &str, stray: String| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+        let output = command.args(line.split(' ')).arg(&stray).stdin(Stdio::null()).output().unwrap();
+        (format!("{line} {stray}"), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+    };
+    let of_command = |line| addresses.iter().map(move |address| run(line, format!("b={address}")));
+    commands.iter().copied().flat_map(of_command).collect()
+}
+
+const STATUS: &str = "status --voter a=unix:///nonexistent";
+
+#[test]
+fn stray_voter_is_not_taken_for_election() {
+    let stray = [format!("cache.invalid,password={PASSWORD_MARK}"), "redis://cache.invalid".to_owned()];
+    let outputs = outputs_with_stray_voter(&[STATUS, "resign --config /nonexistent"], &stray);
+    assert!(outputs.iter().all(|(_, output)| output.contains("put --voter before each")), "{outputs:?}");
+    assert_no_leak(outputs.into_iter());
+
+    for name in ["mail@eu", "invoice:42", "tenant=7"] {
+        let output = Command::new(env!("CARGO_BIN_EXE_quorate")).args(STATUS.split(' ')).arg(name).output();
+        assert!(output.unwrap().stdout.starts_with(format!("election   {name}\n").as_bytes()), "{name}");
+    }
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn stray_voter_does_not_show_password() {
+    let commands = [STATUS, "inject --no-registry --voter a=redis://cache.invalid"];
+    assert_no_leak(outputs_with_stray_voter(&commands, &with_passwords(3)).into_iter());
+}
+
 #[test]
 #[ignore = "tier 2"]
 fn commands_do_not_show_password() {
