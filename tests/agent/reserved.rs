@@ -59,6 +59,7 @@ fn status_and_check_explain_reservation() {
         let (_, text) = run(&voters, &["status", "--election=orders"]);
         assert_explains(&text);
         assert!(text.contains(&format!("unknown: the name is {WORDS}")), "{text}");
+        assert!(text.contains("not for this name: reserved") && !text.contains("lost its data"), "{text}");
         let (_, text) = run(&voters, &["status", "--election=orders", "--output=json"]);
         let status: serde_json::Value = serde_json::from_str(&text).unwrap();
         let voter = &status["voter"][0];

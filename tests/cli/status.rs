@@ -102,6 +102,56 @@ fn assert_contains_all(text: &str, all: &[&str]) {
     }
 }
 
+/// The cells of a voter's row.
+fn row<'a>(text: &'a str, voter: &str) -> Vec<&'a str> {
+    let line = text.lines().find(|line| line.starts_with(&format!("{voter}  ")));
+    line.unwrap_or_else(|| panic!("{text}"))
+        .split("  ")
+        .map(str::trim)
+        .filter(|cell| !cell.is_empty())
+        .collect()
+}
+
+#[tokio::test]
+async fn every_form_of_status_shows_addresses_and_who_votes() {
+    let mut fixture = ThreeVoters::with_leader().await;
+    fixture.servers[2].kill();
+    for words in ["status --election=orders", "status --election=shard-{0..1}", "status"] {
+        let mut command = quorate(&words.split(' ').collect::<Vec<_>>(), VOTERS.iter().zip(&fixture.urls));
+        let text = quorate_testkit::process::stdout_of(command.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s"));
+        assert_eq!(row(&text, "a")[1..3], [&fixture.urls[0], "yes"], "{text}");
+        assert_eq!(row(&text, "c")[1..3], [&fixture.urls[2], "no: does not answer"], "{text}");
+    }
+}
+
+#[tokio::test]
+async fn status_says_when_young_voter_will_vote() {
+    let fixture = ThreeVoters::with_leader().await;
+    fixture.servers[2].command(&["HSET", "quorate:memory", ":waited", "4000", ":lost", "10000"]).unwrap();
+    let (text, _) = fixture.status_text();
+    assert_eq!(row(&text, "c")[2], "partly: joining, about 7 s to go", "{text}");
+
+    let mut other = quorate(&["status", "reports"], VOTERS.iter().zip(&fixture.urls));
+    let text = quorate_testkit::process::stdout_of(other.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s"));
+    assert_eq!(row(&text, "c")[2], "not yet: joining, about 7 s to go", "{text}");
+}
+
+#[tokio::test]
+async fn status_does_not_promise_that_new_server_of_moved_voter_joins() {
+    let mut fixture = ThreeVoters::with_leader().await;
+    let new_server = Version::Redis70.start();
+    fixture.urls[0] = new_server.url();
+    let (text, _) = fixture.status_text();
+    assert_eq!(row(&text, "a")[2], "not yet: empty, until a candidate uses it");
+    assert_contains_all(&text, &["If its address has moved, running candidates may stay with the old"]);
+}
+
+#[test]
+fn status_without_configuration_names_the_flag() {
+    let output = quorate(&["status"], [("", ""); 0]).output().unwrap();
+    assert_contains_all(&String::from_utf8_lossy(&output.stderr), &["voters must be given", "--config FILE"]);
+}
+
 #[test]
 fn voter_with_replica_and_without_witnesses_is_not_called_safest() {
     let fixture = ThreeVoters::new();
@@ -122,7 +172,13 @@ fn status_reports_new_voters_without_writing() {
     let (text, code) = fixture.status_text();
     assert_contains_all(
         &text,
-        &["none yet", "3 of 3 answer, quorum 2", "a      empty", "safety     safest mode", "This is normal"],
+        &[
+            "none yet",
+            "3 of 3 answer, quorum 2",
+            "not yet: empty",
+            "safety     safest mode",
+            "This is normal",
+        ],
     );
     assert!(!text.contains("too few") && !text.contains("a: "), "{text}");
     let mut all = quorate(&["status", "--all"], VOTERS.iter().zip(&fixture.urls));
@@ -130,7 +186,7 @@ fn status_reports_new_voters_without_writing() {
     assert!(all.contains("This is normal") && !all.contains("a: "), "{all}");
     let (json, _) = fixture.json();
     assert_eq!(json["voter"][0]["state"], "amnesia");
-    assert_eq!(json["notes"][0], "a: stores nothing yet, or lost its data; a running candidate lets it join");
+    assert!(json["notes"][0].as_str().unwrap().starts_with("a: stores nothing yet, or lost its data"));
     assert_eq!(code, Some(0));
     assert!(fixture.servers.iter().all(|server| server.command(&["DBSIZE"]).unwrap() == "0"));
 }
@@ -225,7 +281,7 @@ async fn emptied_voter_shows_as_joining_under_same_leader() {
     let (text, code) = fixture.status_text();
     assert_contains_all(
         &text,
-        &["orders-1", "joining", "no floor", "a: is new or lost its data", "2 of 3 can vote"],
+        &["orders-1", "not yet: joining", "a: is new or lost its data", "2 of 3 can vote"],
     );
     assert_eq!(code, Some(0));
 }
@@ -244,10 +300,8 @@ async fn status_distinguishes_released_from_expired_lease() {
         fixture.send_request(index, Operation::Release { ballot: Ballot(1) }).await;
     }
     let (text, code) = fixture.status_text();
-    assert_contains_all(&text, &["none: nobody holds this name", "old enough", "3 of 3 can vote"]);
-    let row: Vec<&str> =
-        text.lines().find(|line| line.starts_with("a ")).unwrap().split_whitespace().collect();
-    assert_eq!(row[..5], ["a", "member", "-", "-", "-"], "nor is there a record: {text}");
+    assert_contains_all(&text, &["none: nobody holds this name", "3 of 3 can vote"]);
+    assert_eq!(row(&text, "a")[2..5], ["yes", "-", "-"], "{text}");
     assert_eq!(code, Some(0));
 }
 
@@ -288,10 +342,8 @@ async fn status_reports_foreign_key_and_eviction_policy() {
     fixture.servers[0].command(&["SET", "quorate:{orders}:lease", "redlock"]).unwrap();
     fixture.servers[1].command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
     let (text, _) = fixture.status_text();
-    assert_contains_all(
-        &text,
-        &["a: the lease key belongs to a client that is not Quorate and has no TTL", "foreign"],
-    );
+    assert_contains_all(&text, &["a: the lease key belongs to a client that is not Quorate and has no TTL"]);
+    assert_eq!(row(&text, "a")[2], "not for this name: another client holds it");
     assert_contains_all(&text, &["b: maxmemory-policy allkeys-lru may evict Quorate's data"]);
     assert_eq!(fixture.servers[0].command(&["GET", "quorate:{orders}:lease"]).unwrap(), "redlock");
 }
@@ -305,6 +357,7 @@ async fn status_never_shows_password() {
         let output = fixture.command(&more).output().unwrap();
         let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
         assert_contains_all(&text, &["WRONGPASS"]);
+        assert_eq!(text.contains(&fixture.servers[0].url()), more[1] == "table", "{text}");
         assert!(!text.contains("wr0ngone") && !text.contains("tops3cret"), "{text}");
     }
 }
@@ -396,4 +449,5 @@ async fn status_and_wait_do_not_count_partly_recovered_voter_as_recovered() {
     let seen = fixture.propose(2).await.seen;
     fixture.send_request(2, quorate_testkit::grant(2, GrantTerm::Proposed(102), seen)).await;
     assert_not_back("has missed a release");
+    assert_eq!(row(&fixture.status_text().0, "c")[2], "not for this leader: missed a release");
 }

@@ -33,6 +33,7 @@ fn as_table(listing: &Listing, key_prefix: &str, colour_mode: ColourMode) -> Str
     if !listing.locks.is_empty() || listing.more_locks > 0 {
         parts.push(format_locks(listing, colour_mode));
     }
+    parts.push(table::voters_table(&listing.voters, colour_mode));
     let notes = listing.notes_for_people();
     if !notes.is_empty() {
         parts.push(notes.join("\n") + "\n");

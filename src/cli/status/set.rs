@@ -71,10 +71,12 @@ pub(super) fn table(set: &SetReport, colour_mode: ColourMode) -> String {
         }
     }
 
-    let notes = set.elections.first().map_or_default(|first| first.notes_for_people.as_slice());
-    if !notes.is_empty() {
+    let Some(first) = set.elections.first() else { return text };
+    text.push('\n');
+    text.push_str(&table::voters_table(first, colour_mode));
+    if !first.notes_for_people.is_empty() {
         text.push('\n');
-        for note in notes {
+        for note in &first.notes_for_people {
             let _ = writeln!(text, "{note}");
         }
     }

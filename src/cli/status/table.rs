@@ -3,17 +3,15 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use quorate_admin::status::{
-    LeaderReport, Report, State, StoredDataReport, VoterCondition, VoterReport, format_quorum,
-};
+use quorate_admin::status::{LeaderReport, Report, State, VoterCondition, VoterReport, format_quorum};
 use quorate_proto::TrustServers;
 use quorate_runtime::HELD_ON_FORMER_SERVER;
 
 use super::{candidates, change};
 use crate::cli::style::{ColourMode, TextStyle};
 
-const HEADINGS: [&str; 9] =
-    ["VOTER", "STANDING", "HOLDS LEADER", "LEASE LEFT", "RECORD", "MEMORY", "ROUND TRIP", "CLOCK", "SERVER"];
+const HEADINGS: [&str; 8] =
+    ["VOTER", "ADDRESS", "VOTES", "HOLDS LEADER", "LEASE LEFT", "ROUND TRIP", "CLOCK", "SERVER"];
 
 /// Formats the full report. `wall_us` is this host's Unix time, from which ages are computed.
 pub(super) fn table(report: &Report, wall_us: u64, colour_mode: ColourMode) -> String {
@@ -208,38 +206,30 @@ pub(super) fn voter_summary(report: &Report) -> String {
     format!("{members} of {voters} can vote, quorum {quorum}: {margin}")
 }
 
-fn row(voter: &VoterReport) -> [String; 9] {
+fn row(voter: &VoterReport) -> [String; 8] {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     [
         change::name_with_change_note(&voter.name, voter.part),
-        voter.state.as_str().to_owned(),
+        voter.address.clone(),
+        voter.votes_in_election(),
         if voter.holds_leader { "yes" } else { "-" }.to_owned(),
-        match voter.foreign_key {
-            Some(_) => "foreign".to_owned(),
-            None if voter.reserved => "reserved".to_owned(),
-            None => or_dash(voter.lease_remaining_ms.map(format_seconds)),
-        },
-        or_dash(if voter.has_record {
-            voter.record_version.map(|version| version.to_string())
-        } else {
-            None
-        }),
-        or_dash(voter.memory.as_ref().map(memory)),
+        or_dash(voter.lease_remaining_ms.map(format_seconds)),
         or_dash(voter.round_trip_ms.map(|ms| format!("{ms:.2} ms"))),
         or_dash(voter.clock_offset_ms.map(|ms| format!("{ms:+.2} ms"))),
         or_dash(voter.version.clone()),
     ]
 }
 
-/// The MEMORY column: whether the voter's data is old enough to grant a lease that nobody holds.
-fn memory(memory: &StoredDataReport) -> String {
-    if !memory.has_floor {
-        "no floor".to_owned()
-    } else if memory.is_old_enough() {
-        "old enough".to_owned()
-    } else {
-        format!("{} of {}", format_seconds(memory.age_ms), format_seconds(memory.needed_age_ms))
-    }
+/// The table of voters for a status of several elections, without the columns about one election.
+pub(super) fn voters_table(report: &Report, colour_mode: ColourMode) -> String {
+    let rows = report.voter.iter().map(|voter| {
+        let style = if voter.holds_leader { TextStyle::None } else { voter_style(voter) };
+        (
+            style,
+            [change::name_with_change_note(&voter.name, voter.part), voter.address.clone(), voter.votes()],
+        )
+    });
+    colour_mode.table(["VOTER", "ADDRESS", "VOTES"], rows)
 }
 
 fn voter_style(voter: &VoterReport) -> TextStyle {

@@ -15,8 +15,8 @@ use super::problem::{Origin, Problem, Problems};
 use super::values::{RawVoter, RawVoters, SourcedValue, Values};
 use super::voter_names;
 
-const EXAMPLE: &str =
-    "`--voter redis://host:6379`, QUORATE_VOTERS=\"a=redis://…,b=redis://…,c=redis://…\" or the key voters";
+const EXAMPLE: &str = "`--voter redis://host:6379`, QUORATE_VOTERS=\"a=redis://…,b=redis://…,c=redis://…\", or the key voters \
+                       of `--config FILE`";
 
 /// Validates `voters` and `formerVoters`, and returns the voters of both lists. Records every problem.
 pub(super) fn validate(

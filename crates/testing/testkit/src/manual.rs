@@ -18,7 +18,7 @@ use crate::candidate::{boot_time, since};
 use crate::{TEST_TIMEOUT, poll_interval};
 
 /// Patterns for values that differ between runs, and their placeholders.
-const REDACTIONS: [(&str, &str); 14] = [
+const REDACTIONS: [(&str, &str); 13] = [
     (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
     (r"@\[[\d.]+\]", "TIME"),
     (r"\b[0-9a-f]{32,}\b", "ID"),
@@ -34,8 +34,6 @@ const REDACTIONS: [(&str, &str); 14] = [
     (r#"(_ms=|Ms":|-ms: |pid=)[\d.]+"#, "${1}NUMBER"),
     // `quorate switchover` knows this only if the history was written in time.
     ("; nobody led for DURATION", ""),
-    // The column RECORD of `quorate status`.
-    (r"\b\d+ +old enough", "NUMBER old enough"),
     (r"\b\d+ answers,", "NUMBER answers,"),
 ];
 

@@ -69,6 +69,7 @@ fn poll(name: &str, response: VoterResponse) -> PollResult {
         configured_ttl: TTL,
         trust: quorate_proto::TrustServers::None,
         name: name.to_owned(),
+        address: format!("redis://redis-{name}:6379"),
         lists: VoterLists::for_names([name]),
         response,
         details: matches!(response, VoterResponse::Observed(_)).then_some(details),

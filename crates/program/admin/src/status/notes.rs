@@ -89,6 +89,8 @@ fn single_voter_warning(poll: &PollResult) -> Option<String> {
 fn condition_note(poll: &PollResult, condition: VoterCondition, polls: &[PollResult]) -> Option<String> {
     match condition {
         VoterCondition::Member => None,
+        // The reservation explains why the server is empty, and has its own message.
+        VoterCondition::Amnesia | VoterCondition::Joining if poll.is_reserved() => None,
         VoterCondition::Retired => poll.round_trip.map(|_| format!("is retired, but still runs; {REVOKE_ACCESS_REMEDY}")),
         VoterCondition::Joining => Some(
             "is new or lost its data; running candidates let it rejoin after about one TTL, and until then its \
@@ -96,7 +98,11 @@ fn condition_note(poll: &PollResult, condition: VoterCondition, polls: &[PollRes
                 .to_owned(),
         ),
         VoterCondition::Amnesia => {
-            Some("stores nothing yet, or lost its data; a running candidate lets it join".to_owned())
+            let wait = if poll.trust == TrustServers::All { "once" } else { "about one TTL after" };
+            Some(format!(
+                "stores nothing yet, or lost its data; it can vote {wait} a candidate has begun to use it. If its \
+                 address has moved, running candidates may stay with the old server until you stop it"
+            ))
         }
         VoterCondition::Duplicate => Some(format!(
             "is the same server as {}, so neither counts; give each voter a server of its own",

@@ -18,6 +18,8 @@ use crate::voters::duplicate_voters;
 #[derive(Clone, Debug)]
 pub(crate) struct PollResult {
     pub(crate) name: String,
+    /// The voter's configured address, without credentials.
+    pub(crate) address: String,
     /// The voters that were polled.
     pub(crate) lists: Arc<VoterLists>,
     /// The `trustServers` mode that the poll used.
@@ -117,14 +119,6 @@ pub struct StoredDataReport {
     pub needed_age_ms: u64,
 }
 
-impl StoredDataReport {
-    /// Whether the voter's data has reached the needed age.
-    #[must_use]
-    pub fn is_old_enough(&self) -> bool {
-        self.age_ms >= self.needed_age_ms
-    }
-}
-
 /// One voter in a report. A value that the voter did not report is null.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -132,6 +126,9 @@ impl StoredDataReport {
 pub struct VoterReport {
     /// The voter's configured name.
     pub name: String,
+    /// The voter's configured address, without credentials.
+    #[serde(skip)]
+    pub address: String,
     /// Whether a change of voters adds, keeps or retires this voter.
     #[serde(skip)]
     pub part: ChangeRole,
@@ -156,7 +153,7 @@ pub struct VoterReport {
     /// Whether the voter stores a record of this election. If not, `record_version` comes from the record
     /// that was removed last.
     #[serde(skip)]
-    pub has_record: bool,
+    pub(crate) has_record: bool,
     /// The version and TTL of the election's record; `None` if the lease is released.
     #[serde(skip)]
     pub(crate) held_record: Option<(RecordVersion, Duration)>,
@@ -183,6 +180,53 @@ pub struct VoterReport {
     pub reserved: bool,
     /// Why the voter did not respond as a voter.
     pub error: Option<String>,
+}
+
+impl VoterReport {
+    /// Says for a table whether the voter votes, and if not, why and until when.
+    #[must_use]
+    pub fn votes(&self) -> String {
+        match (self.state, self.remaining_wait()) {
+            (VoterCondition::Member, Some(wait)) if !self.is_back => format!("partly: joining, {wait}"),
+            (VoterCondition::Member, _) => "yes".to_owned(),
+            (VoterCondition::Joining, Some(wait)) => format!("not yet: joining, {wait}"),
+            (VoterCondition::Joining, None) => "not yet: joining".to_owned(),
+            (VoterCondition::Amnesia, _) => "not yet: empty, until a candidate uses it".to_owned(),
+            (VoterCondition::Mismatch, _) => "no: configuration mismatch".to_owned(),
+            (VoterCondition::Replica, _) => "no: is a replica".to_owned(),
+            (VoterCondition::Duplicate, _) => "no: duplicate of another voter".to_owned(),
+            (VoterCondition::Silent, _) => "no: does not answer".to_owned(),
+            (VoterCondition::Retired, _) => "no: retired".to_owned(),
+        }
+    }
+
+    /// Like [`votes`](Self::votes), but also names what keeps the voter from voting in the polled election alone.
+    #[must_use]
+    pub fn votes_in_election(&self) -> String {
+        match self.state {
+            _ if self.reserved => "not for this name: reserved".to_owned(),
+            VoterCondition::Member if self.foreign_key.is_some() => {
+                "not for this name: another client holds it".to_owned()
+            }
+            VoterCondition::Member if !self.is_back && self.remaining_wait().is_none() => {
+                "not for this leader: missed a release".to_owned()
+            }
+            _ => self.votes(),
+        }
+    }
+
+    /// What a voter that is new or lost its data still waits for: a joining one to vote in the polled election, and
+    /// a member to vote in all.
+    fn remaining_wait(&self) -> Option<String> {
+        let memory = self.memory?;
+        if !memory.has_floor {
+            return Some("until a candidate admits it".to_owned());
+        }
+        let longest = self.lost_ttl.filter(|_| self.state == VoterCondition::Member);
+        let needed_ms = longest.map_or(0, |ttl| whole_ms(observer_wait(ttl))).max(memory.needed_age_ms);
+        let seconds = needed_ms.saturating_sub(memory.age_ms).div_ceil(1000);
+        (seconds > 0).then(|| format!("about {seconds} s to go"))
+    }
 }
 
 pub(super) fn condition(voter: usize, polls: &[PollResult], list: VoterList) -> VoterCondition {
@@ -239,7 +283,7 @@ pub(super) fn voter(
     condition: VoterCondition,
     leader: Option<Ballot>,
 ) -> VoterReport {
-    let PollResult { name, details, error: failure, round_trip, clock_offset_us, .. } = poll;
+    let PollResult { name, address, details, error: failure, round_trip, clock_offset_us, .. } = poll;
     let observation = poll.observation();
     let key = observation.map(|observation| observation.key);
     let holds_leader = condition == VoterCondition::Member
@@ -250,6 +294,7 @@ pub(super) fn voter(
 
     VoterReport {
         name: name.clone(),
+        address: printable(address),
         part,
         reachable: round_trip.is_some() && condition != VoterCondition::Duplicate,
         standing: observation.map(|observation| match observation.standing {
