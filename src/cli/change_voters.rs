@@ -50,19 +50,12 @@ Examples:
   # the same if a or b has restarted since c died, and no TTL is above 30s
   quorate change-voters --config quorate.yaml --yes --gone c --max-ttl 30s
 
-First start the new voters empty. Then give every candidate the new list as voters and the old one as formerVoters, and \
-restart them one by one. A name in both lists is one server. From then on they need a majority of each list.
+First start the new voters empty. Give every candidate the new list as voters, and the old one as formerVoters. The change \
+waits for that, and then for a little more than the longest TTL. Leaders keep their terms. Candidates that have only the old \
+list become inert.
 
-The command waits until the new voters have joined, and every holder of an election or a lock has both lists. Then a \
-majority of each list decides for a little more than the longest TTL, and after that the new list. Leaders keep their \
-terms. Candidates that have only the old list become inert.
-
-A voter that lost its data while too few others could be read assumes a TTL of 10m, and the change waits that long. \
---max-ttl shortens this wait. If an election or a lock has a longer TTL than you state, it may get two holders.
-
-If the command is interrupted, elections go on: run it again. There is no undo: finish, then change back. At the end it \
-says what to do next. Do that soon, because old voters that lose their data can elect a second leader among candidates \
-with the old configuration.
+If the command is interrupted, run it again. There is no undo: finish, then change back. Take the steps that it prints at \
+the end soon, because old voters that lose their data can elect a second leader.
 
 Exits with 0 when the new list decides, also if it did before; with 1 if it refused or the timeout passed; with 64 \
 without formerVoters; and with 69 if it gave up while no quorum of voters responded.";

@@ -38,8 +38,7 @@ Examples:
   quorate check -o json |
     jq -r '.findings[] | [.severity, .voter, .topic, .what] | @tsv'
 
-Each finding says what is wrong, why it matters and what to do. An election that is under way is not disturbed. Like \
-every poll, a check removes a stale lease key of Quorate that would outlast any lease.
+A running election is not disturbed. Like `quorate status`, it only removes a stale lease key that would outlast any lease.
 
 Exits with 0 if there is no failure, with 1 if there is one (with --strict: or a warning), and with 69 if fewer than a \
 quorum of voters respond.";

@@ -20,19 +20,20 @@ fn command_reference_matches_help() {
     root.build();
     let mut index = "| command | what it does |\n|---|---|\n".to_owned();
     let mut parts = BTreeMap::new();
+    let mut listed = BTreeMap::new();
     for &name in COMMAND_GROUPS.iter().flat_map(|(_, names)| *names) {
         let command = root.find_subcommand_mut(name).unwrap();
         let about = help_to_markdown(&command.get_about().unwrap().to_string());
         writeln!(index, "| [`{name}`](#quorate-{name}) | {about} |").unwrap();
-        parts.insert(name, command_reference_section(command));
+        parts.insert(name, command_reference_section(command, &mut listed));
     }
     parts.insert("index", index);
     sync_parts("reference/commands.md", parts);
 }
 
 /// The blocks are marked `bash`, because tests run every `sh` block of the page. `examples.rs` parses these
-/// examples.
-fn command_reference_section(command: &mut Command) -> String {
+/// examples. `listed` has the command that lists the flags under each heading, so that a later one can link to it.
+fn command_reference_section(command: &mut Command, listed: &mut BTreeMap<String, String>) -> String {
     let usage = command.render_usage().to_string().replace("Usage: ", "");
     let about = help_to_markdown(&command.get_long_about().or(command.get_about()).unwrap().to_string());
     let after = command.get_after_help().unwrap().to_string().replace("Examples:\n", "");
@@ -49,7 +50,14 @@ fn command_reference_section(command: &mut Command) -> String {
     let (shared, mut own): (Vec<&Arg>, Vec<_>) = shown.partition(|flag| is_config_key_flag(flag));
     own.sort_by_key(|flag| heading(flag));
     for group in own.chunk_by(|one, next| heading(one) == heading(next)) {
-        paragraphs.extend(heading(group[0]).map(|text| format!("{}:", help_to_markdown(text))));
+        if let Some(title) = heading(group[0]).map(help_to_markdown) {
+            let first = listed.entry(title.clone()).or_insert_with(|| command.get_name().to_owned());
+            if first != command.get_name() {
+                paragraphs.push(format!("{title}: as for [`{first}`](#quorate-{first})."));
+                continue;
+            }
+            paragraphs.push(format!("{title}:"));
+        }
         let rows: String = group.iter().copied().map(flag_table_row).collect();
         paragraphs.push(format!("| option | meaning |\n|---|---|{rows}"));
     }

@@ -11,11 +11,10 @@ use clap::{CommandFactory, Parser};
 use super::Arguments;
 
 /// What may stand before a `quorate` command in a line of shell.
-const COMMAND_PREFIXES: [&str; 9] = [
+const COMMAND_PREFIXES: [&str; 8] = [
     "kubectl get deployment billing -o yaml | ",
     "kustomize build . | ",
     "source <(",
-    "kubectl exec orders-7c9f-x2x4v -- /opt/quorate/",
     "kubectl exec orders-7c9f-x2x4v -- /",
     "sudo ",
     "if ",
@@ -151,7 +150,7 @@ fn commands_in_manual_parse() {
         }
     }
     assert!(refused.is_empty(), "{}", refused.join("\n"));
-    assert!(parsed > 100, "{parsed}");
+    assert!(parsed > 50, "{parsed}");
 }
 
 /// A line of a crontab cannot go on in the next one, and cron's `PATH` is short.

@@ -162,9 +162,6 @@ Examples:
   # start this line twice on one host: only one of the workers runs at a time
   quorate exec --voter redis://localhost:6379 --election billing -- ./worker
 
-  # a worker that runs on one machine of three; start the same line on each
-  quorate exec --config quorate.yaml -- ./worker --queue orders
-
   # a nightly job that runs on one host, although it is in the crontab of each;
   # put a job with >, | or && inside sh -c '...', or every host runs that part
   /usr/local/bin/quorate exec --once --election report -- /usr/local/bin/report
@@ -193,8 +190,8 @@ Examples:
     --health-http http://localhost:8080/healthz -- ./worker
 
 --once sets these defaults, and each flag overrides its own: --conflict-exit-code 0 --on-exit exit \
---hold-at-least 30s --pid-namespace never --listen 127.0.0.1:0 --log-level warn. Without --acquire-timeout it does not wait \
-for another host, but up to 20s for unreachable voters. A host that starts after both the job and \
+--hold-at-least 30s --pid-namespace never --listen 127.0.0.1:0 --log-level warn. \
+A host that starts after both the job and \
 the hold have ended runs the job again (docs/hosts/cron.md).
 
 A line with --once or --acquire-timeout ignores the variables of a service, such as QUORATE_ON_EXIT: only those under \
@@ -203,11 +200,9 @@ A line with --once or --acquire-timeout ignores the variables of a service, such
 The command finds QUORATE_TERM, QUORATE_ELECTION, QUORATE_SLOT, QUORATE_IDENTITY, QUORATE_ADDRESS and, where there is one, \
 QUORATE_STATUS_FILE in its environment. Pass the term to whatever you write to, and let it refuse smaller ones.
 
-When leadership ends the command gets the stop signal, and is killed with everything it has started before anybody \
-else can lead; docs/reference/exec.md names what can survive. SIGTERM ends the command within timing.drainTimeout, then releases the lease; a second signal exits at \
-once. SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM and SIGWINCH are forwarded, unless they were ignored from the start (nohup). \
-If the command exits within timing.drainTimeout after one of them, exec exits too instead of running it again. While no \
-command runs, SIGHUP and SIGQUIT end exec.
+When leadership ends, the command gets the stop signal, and is killed with everything it has started before anybody \
+else can lead. SIGTERM stops the command within timing.drainTimeout, and then releases the lease. docs/reference/exec.md has \
+the other signals, and what can survive.
 
 A command that ends by itself is run again, after its leader has handed over. With --on-exit exit, which \
 --acquire-timeout and --once imply, and after SIGTERM, exec exits with the command's code (124: stopped by --hold-at-most, 125: Quorate's launcher failed, 126: cannot be run, 127: not found, 128 + n: by signal n). It \

@@ -43,10 +43,8 @@ Examples:
   # who led last, for a script
   quorate history -o json | jq -r .[-1].identity
 
-Voters keep up to 100 leaderships of each election, and ten of each election of a set; locks have none. A name includes all \
-slots of `exec --limit`. The oldest comes first. Times are from the leaders' clocks. The reasons under ENDED are explained \
-below the table, on standard error. If a leader crashed while no other candidate ran, the leadership may have ended long before the next one \
-began: TO says `or earlier`. CHURN shows the changes of leader that the alert QuorateLeaseChurn counts.
+The oldest leadership comes first, and locks have none. Times are from the leaders' clocks. If a leader crashed while no other \
+candidate ran, the leadership may have ended long before the next one began: TO says `or earlier`.
 
 Exits with 0, and with 69 if fewer than a quorum of voters respond, or they store another list of voters.";
 

@@ -63,13 +63,9 @@ Examples:
   # who would have to stop?
   quorate pause --config quorate.yaml --for 2h --dry-run
 
-The leader stops its work as for `quorate resign`, and nobody campaigns until the time is up, or until `quorate resume`. \
-Candidates that are started meanwhile wait, too. `quorate status`, /status and the log say who paused the \
-election, why and until when; the metric quorate_paused is 1, and the alert for no leader is silent. A pause never shortens one \
-with another author or reason. `quorate resume` ends both.
-
-It waits for every slot of `exec --limit`. With --all it waits for every election of the key prefix that somebody leads. The locks of libraries and agents are not paused: one that is still held when the wait ends counts as an \
-election that is still led. If the voters' user may not list the elections (HSCAN), it cannot wait, and exits with 75.
+The leader stops its work, and nobody campaigns until the time is up, or until `quorate resume`. The command waits until \
+nobody leads. The locks of libraries and agents are not paused: with --all, one that is still held counts as a leader. \
+If the voters' user lacks HSCAN, --all cannot wait, and exits with 75.
 
 Exits with 0 when nobody leads and the pause is still in force, 69 if fewer than a quorum of voters respond or they store another list of voters, and 75 if the pause has ended, or if somebody still leads although the time to \
 stop the work (timing.drainTimeout) is over.";

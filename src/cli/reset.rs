@@ -44,18 +44,11 @@ Examples:
   # from a, b, c to a, d, e; the servers of b and c are gone for good
   quorate reset --config new.yaml --gone b --gone c
 
-All elections of a key prefix (keyPrefix) share their data on the voters, so a reset affects every one of them. It lists \
-those that are held.
+Stop all candidates first. Use it to uninstall, to end a halt (onEpochReset: halt), to change the voters, or with formerVoters \
+to undo an unfinished change. If all voters are empty, any candidate that starts also ends a halt.
 
-`quorate change-voters` changes the voters while candidates run. Or stop all candidates, reset with the new list, start \
-them with it. With formerVoters, a reset undoes an unfinished change. After a halt \
-(onEpochReset: halt): stop all candidates, reset, start them; if all voters are empty, any candidate that starts \
-ends the halt. To uninstall: stop all candidates, reset; the data \
-has no TTL and stays for ever otherwise.
-
-It watches the voters for a little more than the longest TTL known there. It refuses if anything changes meanwhile, \
-or if a leader may hold a lease at voters that cannot be read. The next start is an epoch reset, whose terms are larger than \
-all before because they start from the current time.
+It watches the voters for a little more than the longest TTL, and refuses if anybody may still lead. Later terms start from \
+the current time, so they keep growing.
 
 Exits with 0 if nothing is left, with 1 if it refused or could not finish, and with 69 if fewer than a quorum of the \
 configured voters respond.";

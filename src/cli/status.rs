@@ -58,26 +58,14 @@ Examples:
   quorate status --voter redis://localhost:6379
   quorate status --voter redis://localhost:6379 billing
 
-  # the election of a configuration file
-  quorate status --config quorate.yaml
-
-  # three voters, without a file
-  quorate status orders-writer \\
-    --voter a=redis://redis-a \\
-    --voter b=redis://redis-b \\
-    --voter c=redis://redis-c
+  # the election of a configuration file, every second
+  quorate status --config quorate.yaml --watch
 
   # which candidate leads how many of many shards, and which have no leader
   quorate status --config quorate.yaml --election=shard-{0..63}
 
-  # every election that has the same keyPrefix and voters
-  quorate status --config quorate.yaml --all
-
   # the leader's name, for a script
   quorate status -o json | jq -r .leader.identity
-
-  # poll every second, until interrupted
-  quorate status --watch
 
 Exits with 0 whether there is a leader or not, and with 69 if fewer than a quorum of voters respond.";
 

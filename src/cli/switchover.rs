@@ -43,10 +43,8 @@ Examples:
   # the same over HTTP, at any candidate
   curl -X POST 'http://localhost:9797/switchover?election=orders&to=orders-2'
 
-Refuses unless the candidate responds, reaches a majority of the voters quickly enough, and nothing else keeps it from \
-leading. Then the leader stops its work as for `quorate resign`, and the others leave the lease to that candidate for half a TTL. \
-If it has not taken over by then, anybody may. It leads until its leadership ends: a candidate with a higher priority does not \
-take it back.
+Refuses unless the candidate is able to lead. The leader stops its work, and for half a TTL only that candidate may take the \
+lease. It then stays the leader, whatever its priority.
 
 Exits with 0 if that candidate leads and its work is ready, 1 if it is refused, 69 if fewer than a quorum of voters respond or they store another list of voters, and \
 75 if the candidate did not take over in time, did not stay the leader, or its work is not ready after --ready-timeout.";

@@ -46,12 +46,8 @@ Examples:
   # between the restarts of two voters
   quorate wait --config quorate.yaml --voters-back --timeout 5m
 
-Prints the leader's identity and term. Of several elections each must have a leader, and their number is printed. While it waits for a specific leader, it reports on standard error who \
-leads instead. Needs no running candidate, and does not campaign.
-
-The result is true for one instant: the leader may have changed before the next line of a script runs. If \
-work must never run twice, start it with `quorate exec`, or let it ask /leaderz before each write, and send the term with \
-what it writes.
+Prints the leader's identity and term. Of several elections each must have a leader, and their number is printed. Needs no \
+running candidate. To keep work from running twice, use `quorate exec` instead.
 
 Exits with 0 once the leader is seen or the voters are back, 75 if not in time, and 69 if no quorum of voters responded either.";
 

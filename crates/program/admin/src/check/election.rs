@@ -125,7 +125,7 @@ fn check_lease_key(report: &VoterReport, findings: &mut Findings<'_>) {
             Topic::ForeignKey,
             format!("the lease key belongs to a client that is not Quorate, for {ms} ms more"),
             "until then the voter cannot vote: two kinds of clients compete for one name",
-            "no action is needed if the two clients take turns on purpose \
+            "no action is needed if the two clients share the name on purpose \
              (docs/libraries/migrating.md#share-a-lock-with-redlock-clients); else give one of them another \
              name",
         ),
