@@ -202,7 +202,7 @@ fn change_from_one_voter_to_three(machine: &Machine) -> (RunningCommand, redis::
 
     let leader = lead("--election billing");
     run_and_compare(machine, &DocumentedOutput::on("operate/redis.md", "change"));
-    run_admin_blocks(machine, "SETUSER default");
+    run_admin_blocks(machine, "SETUSER default resetkeys");
     machine.configure(both_lists.split_once('\n').unwrap().1);
     assert_eq!(leader.stop().matches("command started").count(), 1);
     (lead("--election billing"), application)
@@ -252,6 +252,62 @@ fn guide_locks_out_stale_candidate_across_voter_restart() {
             &mut machine
                 .shell("quorate wait --voters-back --timeout 60s --config quorate.yaml --election billing"),
         );
+    });
+}
+
+/// Follows the guide to a new password while `leader` works. `adapt` makes the changes that the guide asks for.
+fn change_password(
+    machine: &Machine,
+    leader: RunningCommand,
+    steps: &[&str],
+    adapt: impl Fn(String) -> String,
+) {
+    for words in steps {
+        let block = blocks("operate/redis.md", "sh").into_iter().find(|block| block.contains(words)).unwrap();
+        let script = format!("echo NEW | {{\n{}\n}}", adapt(block));
+        let responses = stdout_of(machine.shell(&script).env("REDISCLI_AUTH", "SECRET"));
+        assert!(responses.lines().all(|line| line == "OK"), "{responses}");
+        // A command logs in anew, as a candidate does that reconnects.
+        eventually(words, || {
+            combined_output(machine, "quorate status --election billing").contains("3 of 3 can vote")
+        });
+    }
+    assert!(combined_output(machine, "REDISCLI_AUTH=SECRET redis-cli -h redis-c PING").contains("WRONGPASS"));
+    stdout_of(&mut machine.shell("REDISCLI_AUTH=NEW redis-cli -e -h redis-c CLIENT KILL TYPE normal"));
+    eventually("the leader has logged in again", || {
+        combined_output(machine, "REDISCLI_AUTH=NEW redis-cli -h redis-c CLIENT LIST").contains("cmd=evalsha")
+    });
+    assert_eq!(leader.stop().matches("command started").count(), 1);
+}
+
+const PASSWORD_STEPS: [&str; 3] = ["SETUSER default >NEW", "password.previous", "SET requirepass"];
+
+#[test]
+#[ignore = "tier 3"]
+fn password_changes_while_leader_works() {
+    for has_previous_file in [true, false] {
+        on_isolated_host(|| {
+            let machine = set_up();
+            if !has_previous_file {
+                let file = &blocks("hosts/systemd.md", "yaml")[0];
+                machine
+                    .configure(&file.replace(", previousPasswordFile: /etc/quorate/password.previous", ""));
+            }
+            let mut leader = start_worker(&machine, "--election billing");
+            leader.wait_until("the worker runs", |log| log.contains("command started"));
+            change_password(&machine, leader, &PASSWORD_STEPS[has_previous_file.into()..], |block| block);
+        });
+    }
+}
+
+#[test]
+#[ignore = "tier 3"]
+fn password_changes_after_change_to_three_voters() {
+    on_isolated_host(|| {
+        let machine = set_up();
+        let (leader, _) = change_from_one_voter_to_three(&machine);
+        let for_b_and_c = |block: String| block.replace("password", "password-bc").replace("redis-a ", "");
+        change_password(&machine, leader, &PASSWORD_STEPS[1..], for_b_and_c);
     });
 }
 
