@@ -50,6 +50,10 @@ pub struct HistoryEntry {
     pub after_release: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expired_term: Option<Term>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
 }
 
 impl HistoryEntry {
@@ -138,6 +142,8 @@ impl HistoryEntry {
             rollout: self.rollout,
             after_release: self.after_release,
             expired_term: self.expired_term,
+            address: self.address,
+            failure: self.failure,
         }
     }
 }
@@ -168,7 +174,7 @@ mod tests {
     fn entry_and_tenure_keep_stored_bytes_also_with_ending_of_later_version() {
         for word in Ending::KNOWN.iter().map(Ending::word).chain(["of a later version"]) {
             let stored = format!(
-                r#"{{"election":"a","identity":"b","cluster":"c","term":7,"from":"2026-01-02T03:04:05.000Z","to":"2026-01-02T03:04:06.070Z","ended":"{word}","by":"d","nobodyLedMs":3.1,"exitCode":1,"cutOff":"killed","revision":"e","job":"f","rollout":false,"afterRelease":true,"expiredTerm":6}}"#
+                r#"{{"election":"a","identity":"b","cluster":"c","term":7,"from":"2026-01-02T03:04:05.000Z","to":"2026-01-02T03:04:06.070Z","ended":"{word}","by":"d","nobodyLedMs":3.1,"exitCode":1,"cutOff":"killed","revision":"e","job":"f","rollout":false,"afterRelease":true,"expiredTerm":6,"address":"g","failure":"h"}}"#
             );
             let entry: HistoryEntry = serde_json::from_str(&stored).unwrap();
             assert_eq!(serde_json::to_string(&entry).unwrap(), stored);

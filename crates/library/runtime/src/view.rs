@@ -257,17 +257,20 @@ impl ElectionView {
 
     /// Whether this candidate knows no leader, but silent voters may hide one. Even with a quorum, the voters
     /// that respond may show too little of a leader's majority. Also true if a quorum showed another
-    /// candidate's lease when it was last polled, as after this process was suspended.
+    /// candidate's lease when it was last polled, as after this process was suspended. After this candidate's
+    /// own lease has run out, each voter counts as silent until it is polled again.
     #[must_use]
     pub fn is_leader_unknown(&self, now: Moment) -> bool {
         let list = self.list();
-        let responding = self.observations().responding_voters();
+        let responding = self.observations().responding_voters().without(self.observations().outdated_voters);
         let held = self.observations().voters_held_by_others();
         let silent = list.active_voters().without(responding);
 
         let depends_on_silent = !list.is_quorum(held) && list.is_quorum(held.with(silent));
         let is_held = || list.is_quorum(held) && self.rivals().iter().any(|one| !one.has_expired);
-        !self.has_leader(now) && (!list.is_quorum(responding) || depends_on_silent || is_held())
+        // A claim without a leader has run out, and the election's task has yet to notice that.
+        !self.has_leader(now)
+            && (self.has_claim() || !list.is_quorum(responding) || depends_on_silent || is_held())
     }
 
     /// Why this candidate knows no leader, for the end of a message.

@@ -343,6 +343,7 @@ impl VoterHealth {
         VoterState {
             view: *view,
             is_own: false,
+            is_freshly_polled: false,
             is_reserved: entry.is_reserved,
             who: entry.who.clone(),
             clock_offset: entry.clock_offset,

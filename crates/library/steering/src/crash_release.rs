@@ -108,6 +108,7 @@ impl CrashRelease {
                     election: info.election.clone(),
                     identity: info.identity.clone(),
                     cluster: info.cluster.clone(),
+                    address: info.address.clone(),
                     revision: info.revision.clone(),
                     term,
                     from: WallTime::from_micros(elected_us),

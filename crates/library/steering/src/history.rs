@@ -36,7 +36,8 @@ pub(crate) trait StoredEntry: Sized {
 
 impl StoredEntry for HistoryEntry {
     fn note(&self) -> Note {
-        let shorten: [fn(&mut Self); 4] = [
+        let shorten: [fn(&mut Self); 5] = [
+            |tenure| tenure.address = None,
             |tenure| tenure.cluster = None,
             |tenure| tenure.by = None,
             |tenure| {
@@ -51,8 +52,9 @@ impl StoredEntry for HistoryEntry {
 
     fn read(note: &Note) -> Option<Self> {
         let mut tenure: Self = serde_json::from_str(&note.text).ok()?;
-        let Self { election, identity, cluster, by, cut_off, revision, job, .. } = &mut tenure;
-        let optional = [cluster, by, cut_off, revision, job].into_iter().flatten();
+        let Self { election, identity, cluster, by, cut_off, revision, job, address, failure, .. } =
+            &mut tenure;
+        let optional = [cluster, by, cut_off, revision, job, address, failure].into_iter().flatten();
         for text in [election, identity].into_iter().chain(optional) {
             *text = printable(text);
         }
@@ -79,12 +81,12 @@ pub(crate) fn parse_tenures<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Hi
     known.into_values().collect()
 }
 
-/// Orders the copies of one entry. A voter may have missed an update, and a copy that Quorate 0.4.0 stored
-/// may lack the details. A stop that seemed to belong to a rollout may turn out not to,
+/// Orders the copies of one entry. A voter may have missed an update, and a copy that an earlier version
+/// stored may lack the details. A stop that seemed to belong to a rollout may turn out not to,
 /// but not the reverse.
 fn completeness(tenure: &HistoryEntry) -> impl Ord + use<> {
     let has_details = tenure.revision.is_some() || tenure.after_release || tenure.expired_term.is_some();
-    (tenure.to.is_some(), tenure.rollout.map(Reverse), has_details)
+    (tenure.to.is_some(), tenure.rollout.map(Reverse), has_details, tenure.address.is_some())
 }
 
 /// Whether this history entry records the end of its leadership.
@@ -203,6 +205,8 @@ mod tests {
             rollout: Some(false),
             expired_term: Some(Term::MAX),
             cut_off: Some("children".to_owned()),
+            address: Some("\"".repeat(253)),
+            failure: Some(quorate_runtime::FailureCause::LivenessProbe.message()),
             ..tenure("", 1, Some(11))
         };
         let note = longest.note();

@@ -86,6 +86,7 @@ struct TermWork {
     /// When the work first became ready in this term.
     ready_at: Option<Moment>,
     run: RunResult,
+    failure: Option<FailureCause>,
 }
 
 /// Why a candidate does not campaign for a while.
@@ -243,6 +244,14 @@ impl WorkStatus {
         self.work_in_term(term).map_or_default(|work| work.run)
     }
 
+    /// Why the work of this term has failed, unless a later term has begun. A sidecar's worker that is
+    /// unhealthy now counts too.
+    #[must_use]
+    pub fn failure(&self, term: Term) -> Option<FailureCause> {
+        let of_worker = self.is_worker_unhealthy.then_some(FailureCause::HealthCheck);
+        self.work_in_term(term).map_or(of_worker, |work| work.failure)
+    }
+
     /// How the job of this term has ended.
     #[must_use]
     pub fn job_end(&self, term: Term) -> Option<JobEnd> {
@@ -285,7 +294,9 @@ impl Command {
         let mut work = match self.latest.filter(|work| work.term == term) {
             Some(work) if work.state == state || work.state == WorkState::Failed => return false,
             Some(work) => TermWork { state, since: now, ..work },
-            None => TermWork { term, state, since: now, ready_at: None, run: RunResult::default() },
+            None => {
+                TermWork { term, state, since: now, ready_at: None, run: RunResult::default(), failure: None }
+            }
         };
         if state == WorkState::Ready {
             work.ready_at.get_or_insert(now);
@@ -301,6 +312,7 @@ impl Command {
         if is_first {
             self.results.has_failed = true;
             self.results.cause = Some(cause);
+            self.latest = self.latest.map(|work| TermWork { failure: Some(cause), ..work });
         }
         is_first
     }
@@ -371,6 +383,7 @@ mod tests {
         let status = after(&[Failed(7, FailureCause::LivenessProbe), Crashed(7, 1), State(7, Ready)]);
         assert_eq!(state(&status, 7, 5), Some(WorkState::Failed));
         assert_eq!(status.results().cause, Some(FailureCause::LivenessProbe));
+        assert_eq!([7, 8].map(|term| status.failure(term)), [Some(FailureCause::LivenessProbe), None]);
         assert!(status.has_failed(Some(7), at(5)) && !status.has_failed(Some(8), at(5)));
         assert_eq!(state(&status, 8, 5), Some(Starting));
     }

@@ -59,4 +59,10 @@ pub struct Tenure {
     /// own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expired_term: Option<Term>,
+    /// The leader's address, which tells leaders with the same name apart.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
+    /// Which health check, probe or hook of the leader's work failed, as a message for people.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{Moment, Term};
-use quorate_work_contract::{Claim, RunResult, StopDecision};
+use quorate_work_contract::{Claim, FailureCause, RunResult, StopDecision};
 
 use crate::events::rfc3339;
 use crate::history::{Ending, HistoryEntry};
@@ -52,6 +52,8 @@ pub struct EndedTerm {
     pub by: Option<String>,
     /// How the leader's command ended.
     pub run: RunResult,
+    /// Why the leader's work failed, if it did.
+    pub failure: Option<FailureCause>,
 }
 
 /// A change of leader, as the metrics show it.

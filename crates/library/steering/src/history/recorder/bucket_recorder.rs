@@ -8,7 +8,8 @@ use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 use quorate_redis::{MAX_NOTES, Note, Scope, Selection};
 use quorate_runtime::{
-    ElectionEvent, ElectionEventKind, EventReason, HistoryEntry, RunResult, SteeringHandle, WallTime,
+    ElectionEvent, ElectionEventKind, EventReason, FailureCause, HistoryEntry, RunResult, SteeringHandle,
+    WallTime,
 };
 
 use super::WRITE_DELAY;
@@ -104,6 +105,7 @@ impl BucketRecorder {
             (ElectionEventKind::Elected, Some(term), _) => {
                 let mut tenure =
                     new_tenure(handle, &info.leading(term), view.term_start_us(term).unwrap_or(wall_us));
+                tenure.address.clone_from(&info.address);
                 tenure.revision.clone_from(&info.revision);
                 tenure.job.clone_from(&info.job);
                 tenure.nobody_led_ms = view
@@ -121,14 +123,21 @@ impl BucketRecorder {
                 Some(EventReason::Ended(reason)),
             ) => {
                 let Some(mut led) = self.own_tenures.remove(&(info.election.clone(), term)) else { return };
-                let end = view.steering.ended_term(term).map(|end| (end.to_us, end.why, end.by, end.run));
-                let (to_us, why, by, run) =
-                    end.unwrap_or((wall_us, reason.into(), None, RunResult::default()));
+                let end = view
+                    .steering
+                    .ended_term(term)
+                    .map(|end| (end.to_us, end.why, end.by, end.run, end.failure));
+                let (to_us, why, by, run, failure) =
+                    end.unwrap_or((wall_us, reason.into(), None, RunResult::default(), None));
                 led.to = Some(WallTime::from_micros(to_us));
                 led.ended = Some(why);
                 led.by = by;
                 led.exit_code = run.exit_code;
                 led.cut_off = run.cut_off.map(|how| how.word().to_owned());
+                // `exit_code` and `ended` already say all that these two causes do.
+                led.failure = failure
+                    .filter(|cause| !matches!(cause, FailureCause::Exit { .. } | FailureCause::Other))
+                    .map(FailureCause::message);
 
                 self.churn_trackers.for_election(&info.election).record_observed(led.clone());
                 self.queue(led);
