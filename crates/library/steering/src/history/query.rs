@@ -28,9 +28,9 @@ const BUCKETS_PER_REQUEST: usize = 8;
 const BUCKETS_COPIED_AT_ONCE: usize = 33;
 /// How long a leader may take to record why its term ended, in microseconds: twice the [`READ_DELAY`].
 const END_REASON_TIMEOUT_US: u64 = 2_000_000;
-/// For how long a failure is shown once another leadership has followed, in microseconds: five minutes, as on
-/// the status page.
-const FAILURE_SHOWN_US: u64 = 300_000_000;
+/// For how long a failure is shown once another leadership has followed, in microseconds. The status page
+/// says "five minutes".
+pub(crate) const FAILURE_SHOWN_US: u64 = 300_000_000;
 
 /// The latest leaderships of an election, oldest first. `None` if no quorum of voters responds.
 pub async fn read(note_store: &NoteStore, election: &str) -> Option<Vec<HistoryEntry>> {
