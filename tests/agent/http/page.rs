@@ -1,11 +1,12 @@
 //! The page of an agent, in a real browser.
 
+mod failures;
 mod freshness;
 mod silence;
 mod timeline;
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::process::{quorate, stdout_of};
@@ -18,7 +19,7 @@ use crate::http::browser::Browser;
 /// The screen widths of a phone, a tablet and a desktop.
 const WIDTHS: [u32; 3] = [360, 768, 1280];
 /// The page with its style and script, in bytes: an agent on a slow line shows it at once.
-const MAX_PAGE_BYTES: u64 = 46 * 1024;
+const MAX_PAGE_BYTES: u64 = 50 * 1024;
 /// For commands, which do not retry.
 const LONG_VOTER_TIMEOUT: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
 
@@ -30,6 +31,14 @@ fn open(agent: &Agent) -> Browser {
 fn show(page: &mut Browser, status: &Value) {
     page.evaluate(&format!("fetch = async () => Response.json({status}); latest = undefined"));
     eventually("the page has asked", || page.evaluate("latest !== undefined") == true);
+}
+
+/// Makes the page keep each headline that it shows from now on, in `headlines`.
+fn record_headlines(page: &mut Browser) {
+    page.evaluate(
+        "var headlines = [];
+        new MutationObserver(() => headlines.push(find('leader').textContent)).observe(find('leader'), { childList: true })",
+    );
 }
 
 /// Kills the agent, and reserves its port until the result is dropped. The page keeps polling that port, and
@@ -132,6 +141,22 @@ fn page_shows_exit_code_of_failed_command() {
     let voters = Voters::warmed_up(3, TTL);
     let one = Launch::exec("one", voters.urls(), TTL, &[], &["sh", "-c", "sleep 600 & exit 3"]).start();
     open(&one).wait_for_text("failed (exit code 3, cut off: children)");
+}
+
+#[test]
+#[ignore = "tier 3: needs Chromium"]
+fn long_address_does_not_cut_off_the_table() {
+    let address = "billingreconciler0.billingreconciler.production.svc.cluster.local:9797";
+    let voters = Voters::warmed_up(3, TTL);
+    let agent = Launch::new("one", voters.urls(), TTL).flag("--advertise", address).start();
+    let mut page = open(&agent);
+    page.wait_for_text(&format!("leads\t{address}"));
+    for width in WIDTHS {
+        page.resize(width, "light");
+        page.screenshot(&picture(&format!("address-{width}")));
+        let hidden = page.evaluate("find('candidates').scrollWidth - find('candidates').clientWidth");
+        assert_eq!(hidden, 0, "{width}");
+    }
 }
 
 /// With the names of real pods, of today and of another day.
@@ -239,13 +264,18 @@ const CONTRAST_SCRIPT: &str = "(() => {
   return { isDark: page < .1, faint: texts.filter(isFaint).map((element) => element.innerText) };
 })()";
 
-/// Also saves screenshots in target/page.
-fn assert_fits_all_viewports(page: &mut Browser, name: &str) {
+/// Where a screenshot is saved.
+fn picture(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/page");
     fs::create_dir_all(&folder).unwrap();
+    folder.join(format!("{name}.png"))
+}
+
+/// Also saves screenshots in target/page.
+fn assert_fits_all_viewports(page: &mut Browser, name: &str) {
     for (width, scheme) in WIDTHS.into_iter().flat_map(|width| [(width, "light"), (width, "dark")]) {
         page.resize(width, scheme);
-        page.screenshot(&folder.join(format!("{name}-{width}-{scheme}.png")));
+        page.screenshot(&picture(&format!("{name}-{width}-{scheme}")));
         let widest = page.evaluate("document.documentElement.scrollWidth").as_u64();
         assert!(widest <= Some(width.into()), "{widest:?} of {width}");
         assert_eq!(page.evaluate(BROKEN_WORDS), "", "{width}");
@@ -297,6 +327,11 @@ fn set_page_has_filterable_table() {
     {
         assert!(text.contains(expected), "{expected}: {text}");
     }
+    assert_eq!(
+        page.evaluate("document.querySelector('#elections tbody a').text"),
+        "shard-7",
+        "faults come first"
+    );
     assert_fits_all_viewports(&mut page, "many");
 
     page.evaluate("find('filter').value = ' SHARD-49 '; find('filter').dispatchEvent(new Event('input'))");

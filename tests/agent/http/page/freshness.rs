@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local_redis::RestartData;
-use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, throughout};
+use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::process::{quorate, stdout_of};
 use serde_json::json;
 
-use super::{LONG_VOTER_TIMEOUT, assert_fits_all_viewports, crash, open};
+use super::{LONG_VOTER_TIMEOUT, assert_fits_all_viewports, crash, open, picture, record_headlines, show};
 use crate::http::TTL;
 use crate::http::browser::Browser;
 
@@ -169,7 +170,7 @@ fn page_says_why_nobody_leads_after_a_loss_of_data() {
 fn resumed_standby_does_not_deny_the_leader() {
     let voters = Voters::warmed_up(3, TTL);
     let (_leader, standby, mut page) = standby_page(&voters);
-    page.evaluate("var seen = []; new MutationObserver(() => seen.push(find('leader').textContent)).observe(find('leader'), { childList: true })");
+    record_headlines(&mut page);
     standby.signal(Signal::SIGSTOP);
     sleep(TTL + Duration::from_secs(1));
     // Requests that wait for the process are answered before the voters are.
@@ -180,7 +181,121 @@ fn resumed_standby_does_not_deny_the_leader() {
     voters.resume(0..3);
     assert!(first["leader"].is_object() || first["leaderUnknown"] == true, "{first}");
     page.wait_for_text("beta leads");
-    assert_eq!(page.evaluate("seen.includes('Nobody leads')"), false);
+    assert_eq!(page.evaluate("headlines.includes('Nobody leads')"), false);
+}
+
+#[test]
+#[ignore = "tier 3: needs Chromium"]
+fn resumed_leader_does_not_deny_its_successor() {
+    let voters = Voters::warmed_up(3, TTL);
+    let links = [0, 1, 2].map(|index| Forwarder::to(voters.servers[index].port()));
+    let leader =
+        Launch::new("one", ["a", "b", "c"].into_iter().zip(links.iter().map(Forwarder::url)), TTL).start();
+    let mut page = open(&leader);
+    page.wait_for_text("one leads");
+    let successor = Launch::new("two", voters.urls(), TTL).start();
+    record_headlines(&mut page);
+    leader.signal(Signal::SIGSTOP);
+    eventually("the other leads", || successor.leads());
+
+    // The delay lets the page ask before the voters have answered.
+    for link in &links {
+        link.delay(Duration::from_millis(200));
+    }
+    page.evaluate("for (let count = 0; count < 3; count += 1) ask()");
+    leader.signal(Signal::SIGCONT);
+    eventually("it sees its successor", || {
+        let status = leader.status();
+        assert!(status["leader"].is_object() || status["leaderUnknown"] == true, "{status}");
+        status["leader"]["identity"] == "two"
+    });
+    page.wait_for_text("two leads");
+    assert_eq!(page.evaluate("headlines.includes('Nobody leads')"), false);
+
+    command(&voters, &["pause", "--for=1h"]);
+    page.wait_for_text("Nobody leads");
+}
+
+#[test]
+#[ignore = "tier 3: needs Chromium"]
+fn leader_without_a_quorum_does_not_look_healthy() {
+    for (election, healthy) in [("orders", "one leads"), ("shard-{0..2}", "Every election has a leader")] {
+        let mut voters = Voters::warmed_up(3, TTL);
+        let leader = Launch::new("one", voters.urls(), TTL).election(election).start();
+        let mut page = open(&leader);
+        page.wait_for_text(healthy);
+        voters.servers[1..].iter_mut().for_each(quorate_local_redis::LocalServer::kill);
+
+        page.wait_for_text("1 of 3 voters answer");
+        let text = page.text();
+        for claim in [healthy, "leads", "3 of 3 voters"] {
+            assert!(!text.contains(claim), "{claim}: {text}");
+        }
+        assert_eq!(page.evaluate("document.querySelectorAll('.good, .bar.current').length"), 0);
+        page.wait_for_text("is in jeopardy, and must stop its work");
+        assert_eq!(page.evaluate("find('leader').className"), "bad");
+        page.screenshot(&picture(&format!("jeopardy-{}", &election[..5])));
+    }
+}
+
+/// The statuses are edited, because a real candidate passes through these states within seconds.
+#[test]
+#[ignore = "tier 3: needs Chromium"]
+fn page_says_why_a_lease_is_in_doubt() {
+    let voters = Voters::warmed_up(3, TTL);
+    let (leader, standby, mut page) = standby_page(&voters);
+    let (mut unrenewed, mut stopping, mut cut_off) = (leader.status(), leader.status(), standby.status());
+    unrenewed["validityRemainingMs"] = json!(4000);
+    stopping["phase"] = json!("stopping");
+    for voter in [1, 2] {
+        cut_off["voter"][voter]["reachable"] = json!(false);
+    }
+    for (status, headline) in [
+        (unrenewed, "beta has not renewed for 6 s"),
+        (stopping, "beta is stepping down"),
+        (cut_off, "beta may still lead"),
+    ] {
+        show(&mut page, &status);
+        page.wait_for_text(headline);
+        assert_eq!(page.evaluate("document.querySelectorAll('.good, .bar.current').length"), 0, "{headline}");
+    }
+}
+
+#[test]
+#[ignore = "tier 3: needs Chromium"]
+fn page_recovers_from_json_that_is_no_status() {
+    let voters = Voters::warmed_up(3, TTL);
+    let (_leader, _standby, mut page) = standby_page(&voters);
+    page.evaluate("var realFetch = fetch");
+    for body in [json!({"status": "ok"}), json!(null), json!({"elections": []}), json!({"identity": "other"})]
+    {
+        page.evaluate(&format!("fetch = async () => Response.json({body})"));
+        page.wait_for_text("the answer is not Quorate's");
+        assert_claims_no_leader(&mut page);
+        page.evaluate("fetch = realFetch");
+        page.wait_for_text("beta leads");
+    }
+    assert!(page.page_errors.is_empty(), "{:?}", page.page_errors);
+}
+
+#[test]
+#[ignore = "tier 3: needs Chromium"]
+fn slow_answers_do_not_make_the_page_flap() {
+    let voters = Voters::warmed_up(3, TTL);
+    let agent = Launch::new("one", voters.urls(), TTL).start();
+    let link = Forwarder::to(agent.address.port());
+    let mut page = Browser::open(&format!("http://127.0.0.1:{}/", link.port()));
+    page.wait_for_text("one leads");
+    for (answer_ms, shown) in [(2500, "one leads"), (3600, "Answers take over 3 s")] {
+        link.delay(Duration::from_millis(answer_ms / 2));
+        page.wait_for_text(shown);
+        record_headlines(&mut page);
+        throughout(Duration::from_millis(3 * answer_ms), || {
+            assert_eq!(page.evaluate("headlines"), json!([]))
+        });
+    }
+    link.delay(Duration::ZERO);
+    page.wait_for_text("one leads");
 }
 
 #[test]

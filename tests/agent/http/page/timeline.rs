@@ -69,7 +69,7 @@ fn timeline_shows_leaderships_gaps_and_reasons() {
 
     assert_eq!(texts(page, "#marks .churn"), json!(["B", "D", "F", "G"]));
     let legend = json!([
-        "B 1 × churn the work failed (exit code 3)",
+        "B 1 × churn the command failed (exit code 3)",
         "D 1 × churn the leader crashed or was cut off, and its lease expired",
         "F 1 × churn a leader crashed before it could record its name",
         "G 1 × churn switchover by ann",
@@ -82,7 +82,7 @@ fn timeline_shows_leaderships_gaps_and_reasons() {
         legend
     );
 
-    let details = "for 20 ms. End: the work failed (exit code 3) (churn). Then nobody led for 4 ms.";
+    let details = "for 20 ms. End: the command failed (exit code 3) (churn). Then nobody led for 4 ms.";
     assert!(
         page.accessibility_nodes().iter().any(|(role, name)| role == "button" && name.ends_with(details))
     );
@@ -115,6 +115,45 @@ fn timeline_fits_the_last_twenty_pods_and_keeps_names_as_text() {
     page.evaluate("find('buttons').firstChild.click()");
     assert_eq!(page.evaluate("document.images.length"), 0);
     assert_legible(page, "twenty");
+}
+
+#[test]
+#[ignore = "tier 3: needs Chromium"]
+fn timeline_gives_each_namesake_a_lane() {
+    const LANES: &str = "#lanes .lane:has(> span:not(.aside))";
+    const NAME_AND_BARS: &str = "[one.firstChild.textContent, one.lastChild.children.length]";
+    let voters = Voters::warmed_up(3, TTL);
+    let start = |address| Launch::new("host", voters.urls(), TTL).flag("--advertise", address).start();
+    let first = start("host:9797");
+    eventually("it leads", || first.leads());
+    let second = start("host:9798");
+    let page = &mut open(&second);
+    page.wait_for_text("Who led when");
+    page.wait_for_text("host (this one)");
+    let lanes = |bars: u8| json!([["host at host:9797", 1], ["host at host:9798", bars]]);
+    eventually("the standby has an empty lane", || each(page, LANES, NAME_AND_BARS) == lanes(0));
+
+    first.terminate();
+    page.wait_for_text("the leader stopped cleanly");
+    eventually("the successor has a bar", || each(page, LANES, NAME_AND_BARS) == lanes(1));
+    assert_legible(page, "namesakes");
+}
+
+#[test]
+#[ignore = "tier 3: needs Chromium"]
+fn timeline_keeps_the_lane_of_a_pod_whose_address_changes() {
+    let voters = Voters::warmed_up(3, TTL);
+    let start = |address| {
+        let pod = Launch::new("orders-0", voters.urls(), TTL).environment("POD_REVISION", "1");
+        let pod = pod.flag("--advertise", address).start();
+        eventually("it leads", || pod.leads());
+        pod
+    };
+    start("old:9797").terminate();
+    let replacement = start("new:9797");
+    let page = &mut open(&replacement);
+    eventually("both have a bar", || texts(page, ".bar").as_array().unwrap().len() == 2);
+    assert_eq!(texts(page, "#lanes .lane > span:not(.aside)"), json!(["orders-0"]));
 }
 
 #[test]

@@ -32,12 +32,14 @@ const elapsed = (from, to) => {
   return ms >= 0 ? ms : null;
 };
 
-const reasonOf = (led, { cause }) => {
+const reasonOf = (led, { cause } = {}) => {
   if (led.isUnlisted) return 'a leader crashed before it could record its name';
   if (led.cutOff === CONTAINER_KILLED) return "the leader's container was killed, or Quorate in it, for example for lack of memory";
   // Each trial is requested by another pod, whose name would keep equal reasons apart.
   const by = led.ended === 'trial' ? null : led.by;
-  return CAUSES.get(cause) ?? whyEnded({ ...led, by }, ENDS.get(led.ended) ?? led.ended ?? 'no reason was recorded');
+  const reason = whyEnded({ ...led, by }, ENDS.get(led.ended) ?? led.ended ?? 'no reason was recorded');
+  if (!whyWorkEnded(led)) return CAUSES.get(cause) ?? reason;
+  return cause === 'restartLoop' ? `restart loop: ${reason}` : reason;
 };
 
 const verdictOf = ({ churn, cause }) => {
@@ -105,9 +107,9 @@ const leadershipsOf = (status) => {
     const ms = elapsed(led.from, isCurrent ? status.now : led.to);
     return {
       ...led,
-      isCurrent: isCurrent && !overdueMs,
+      isCurrent: isCurrent && !status.doubt,
       // The `to` of a crashed leader is only its last sign of life.
-      isEndUnknown: (!isCurrent || overdueMs > 0) && (!led.to || led.ended === 'expired' || led.cutOff === CONTAINER_KILLED),
+      isEndUnknown: (!isCurrent || status.doubt) && (!led.to || led.ended === 'expired' || led.cutOff === CONTAINER_KILLED),
       ms: ms && Math.max(0, ms - overdueMs),
       change: change && { at: change.at, verdict: verdictOf(change), reason: reasonOf(led, change) },
       gap: gap && { ...gap, parts: partsOf(led, gap, status) },

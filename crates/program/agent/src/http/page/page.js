@@ -2,7 +2,8 @@
 
 // More rows would only cost time: the filter finds the other elections.
 const MAX_ROWS = 200;
-const FAILURES_SHOWN_MS = 5 * 60 * 1000;
+// How many elections or pauses a summary names.
+const MAX_NAMED = 3;
 const HIDDEN_LEADER = 'This candidate has no recent answer from enough voters to rule out a leader.';
 const TOO_FEW_CAN_VOTE = 'Too few voters can vote yet in an election. A running candidate lets them join within one or two TTLs, or logs why not.';
 const RESERVED = "Held on the former server of a voter's address. If the move is intended, stop that server.";
@@ -12,7 +13,12 @@ const order = new Intl.Collator(undefined, { numeric: true });
 const called = (leader) => leader.identity ?? 'a candidate without a name';
 const whole = (place) => (place.cluster ? `${called(place)} in ${place.cluster}` : called(place));
 const seconds = (ms) => `${Math.floor(ms / 1000)} s`;
-const notRenewed = ({ notRenewedMs }) => `has not renewed for ${seconds(notRenewedMs)}`;
+const sentence = (text) => text && `${text[0].toUpperCase()}${text.slice(1)}.`;
+const lines = (...texts) => texts.filter(Boolean).join('\n');
+const namesOf = (elections) => {
+  const more = elections.length - MAX_NAMED;
+  return `${elections.slice(0, MAX_NAMED).map((one) => one.election).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+};
 const address = (election) => `?election=${encodeURIComponent(election)}`;
 
 const end = (led, { leader, notRenewedMs }) => {
@@ -23,7 +29,23 @@ const end = (led, { leader, notRenewedMs }) => {
 
 const CONTAINER_KILLED = 'container killed';
 
-const whyEnded = ({ ended, by, exitCode, cutOff }, reason = ended) => {
+// The signals whose numbers are the same on all platforms.
+const SIGNALS = { 1: 'HUP', 2: 'INT', 3: 'QUIT', 4: 'ILL', 6: 'ABRT', 8: 'FPE', 9: 'KILL', 11: 'SEGV', 13: 'PIPE', 15: 'TERM' };
+
+// What the work did to end a leadership, if the history knows more than that it failed.
+const whyWorkEnded = ({ ended, failure, exitCode }) => {
+  if (ended === 'resigned' && exitCode === 0) return 'the command exited without an error';
+  if (ended !== 'failed') return undefined;
+  if (failure || !exitCode) return failure;
+  // As in a shell, the exit code of a killed command is 128 plus the number of the signal.
+  const signal = exitCode - 128;
+  const name = SIGNALS[signal] ? `SIG${SIGNALS[signal]}` : `signal ${signal}`;
+  return signal >= 1 && signal <= 64 ? `the command was killed by ${name}` : 'the command failed';
+};
+
+const whyEnded = (led, otherwise = led.ended) => {
+  const { ended, by, exitCode, cutOff } = led;
+  const reason = whyWorkEnded(led) ?? otherwise;
   const result = [
     exitCode !== undefined && ended !== 'completed' && `exit code ${exitCode}`,
     cutOff && (cutOff === CONTAINER_KILLED ? cutOff : `cut off: ${cutOff}`),
@@ -32,8 +54,9 @@ const whyEnded = ({ ended, by, exitCode, cutOff }, reason = ended) => {
 };
 
 const holder = (voter, status) => {
-  if (voter.holdsLeader && status.leader) return [called(status.leader), status.notRenewedMs ? 'name' : 'name good'];
+  // A leader still counts the last renewal of a voter that has fallen silent.
   if (!voter.reachable) return 'unknown';
+  if (voter.holdsLeader && status.leader) return [called(status.leader), status.doubt ? 'name' : 'name good'];
   if (voter.reserved) return ['somebody on the former server', 'bad'];
   if (voter.foreignKey) return ['another client', 'bad'];
   return status.leaderUnknown ? 'unknown' : 'nobody';
@@ -55,15 +78,14 @@ const showVoterProblems = ({ voter: voters = [] }) => {
 
 const headline = (text, about, isBad) => {
   // A hidden page asks nothing, so its tab claims nothing.
-  document.title = document.hidden ? about : `${text}: ${about}`;
+  document.title = document.hidden ? about : `${text.replaceAll('\n', '. ')}: ${about}`;
   put(find('election'), about);
   put(find('leader'), text, isBad ? 'bad' : '');
 };
 
-const showPause = (pause) => {
-  const why = pause?.reason ? `: ${pause.reason}` : '';
-  put(find('pause'), pause ? `Paused by ${pause.by} until ${time(pause.until)}${why}` : '');
-};
+const describePause = ({ pause }) => (
+  pause ? `Paused by ${pause.by} until ${time(pause.until)}${pause.reason ? `: ${pause.reason}` : ''}` : ''
+);
 
 const showChange = (change) => {
   const [from, to] = [change?.from.join(', '), change?.to.join(', ')];
@@ -94,7 +116,7 @@ const lackOfVotes = ({ voter: voters = [], quorum }) => (
 // A leader that publishes no work state counts as working.
 const isWorking = ({ work }) => work == null || work === 'ready';
 
-const isHealthy = (election) => isWorking(election) && !election.notRenewedMs;
+const isHealthy = (election) => isWorking(election) && !election.doubt;
 
 const describeRevision = ({ name, standing }) => ({
   pending: `revision ${name} waits for a trial`,
@@ -103,18 +125,16 @@ const describeRevision = ({ name, standing }) => ({
   untried: `revision ${name} is untried`,
 }[standing]);
 
-// Leaderships whose work has failed in the last five minutes.
-const recentFailures = ({ history = [], now = Date.now() }) => (
-  history.filter((led) => led.ended === 'failed' && new Date(now) - new Date(led.to) < FAILURES_SHOWN_MS).length
-);
+const failedOrExited = ({ last }) => (last.ended === 'resigned' ? 'exited' : 'failed');
 
-const workProblem = (status) => {
-  const failures = recentFailures(status);
-  return [
-    isWorking(status) ? '' : `The leader's work is not ready: its state is ${status.work}.`,
-    failures > 1 ? `The work has failed ${failures} times in the last five minutes.` : '',
-  ].filter(Boolean).join(' ');
+const describeFailures = ({ failures }) => {
+  if (!failures) return '';
+  const { count, last } = failures;
+  const often = count > 1 ? `at least ${count} times in five minutes, last at` : 'at';
+  return `The work ${failedOrExited(failures)} ${often} ${time(last.to)} on ${whole(last)}: ${reasonOf(last)}.`;
 };
+
+const describeWork = (one) => (isWorking(one) ? '' : `The leader's work is not ready: its state is ${one.work}.`);
 
 // The candidate that leads an election. Names need not be unique.
 const leaderAmong = (candidates, { leader, leaderId, role }) => {
@@ -127,7 +147,7 @@ const leaderAmong = (candidates, { leader, leaderId, role }) => {
 };
 
 // `describe` says what a candidate does as the leader of these elections. If `isUnsure`, any other candidate may lead.
-const showCandidates = ({ candidates = [] }, elections, describe, isUnsure) => {
+const showCandidates = ({ candidates = [], elections: set }, elections, describe, isUnsure) => {
   const leaders = elections.map((election) => leaderAmong(candidates, election));
   // A crashed process stays listed for a while next to its successor at the same address.
   const isReplaced = (one) => one.address && !one.isOwn && !leaders.includes(one) && candidates.some((other) => (
@@ -138,16 +158,19 @@ const showCandidates = ({ candidates = [] }, elections, describe, isUnsure) => {
     const led = elections.filter((_, index) => leaders[index] === one);
     const role = led.length ? describe(led) : '';
     const silence = !role && !one.isOwn && one.silentMs && `silent; its last status is at least ${seconds(one.silentMs)} old`;
-    const obstacle = role ? `${role}, but ${one.unable}` : `cannot lead: ${one.unable}`;
+    const obstacle = role ? `${role}${led.some(({ doubt }) => doubt) ? ';' : ', but'} ${one.unable}` : `cannot lead: ${one.unable}`;
     const revision = one.revision && describeRevision(one.revision);
     const otherwise = isUnsure && !one.isOwn ? 'unknown' : 'standby';
-    const text = [silence || (one.unable ? obstacle : role || otherwise), revision].filter(Boolean).join('; ');
-    const isBad = silence || one.unable || one.revision?.standing === 'failed' || !led.every(isHealthy);
+    // In a single election, `unable` already describes a candidate that backs off.
+    const failed = one.unable && !set ? [] : elections.filter(({ failures }) => failures?.identities.includes(one.identity));
+    const failure = failed.length && `its work ${failedOrExited(failed[0].failures)} recently${set ? ` in ${namesOf(failed)}` : ''}`;
+    const text = [silence || (one.unable ? obstacle : role || otherwise), failure, revision].filter(Boolean).join('; ');
+    const isBad = silence || failure || one.unable || one.revision?.standing === 'failed' || !led.every(isHealthy);
     const usual = role ? 'good' : '';
     return [
       [one.isOwn ? `${one.identity} (this one)` : one.identity, 'name'],
       [text, isBad ? 'bad' : usual],
-      one.address ?? '',
+      [one.address ?? '', 'name'],
       String(one.priority),
     ];
   }));
@@ -178,20 +201,22 @@ const showOne = (status) => {
   const { leader, leaderUnknown, voter: voters } = status;
   const reserved = voters.some((voter) => voter.reserved);
   const otherwise = leaderUnknown || reserved ? 'The leader is unknown' : 'Nobody leads';
-  const doing = status.notRenewedMs ? notRenewed(status) : 'leads';
-  headline(leader ? `${called(leader)} ${doing}` : otherwise, status.election, !leader || status.notRenewedMs);
+  const doing = status.doubt || 'leads';
+  headline(leader ? `${called(leader)} ${doing}` : otherwise, status.election, !leader || status.doubt);
   put(find('candidate'), `seen from ${status.identity}${status.outdated ? '' : ` (${status.role})`}`);
   const whyNoLeader = (reserved && RESERVED) || (!leader && lackOfVotes(status)) || (leaderUnknown && HIDDEN_LEADER);
-  put(find('problem'), status.outdated || lackOfQuorum(status) || whyNoLeader || workProblem(status));
-  showPause(status.pause);
+  put(find('problem'), status.outdated || lackOfQuorum(status) || whyNoLeader || describeWork(status));
+  put(find('failures'), describeFailures(status));
+  put(find('pause'), describePause(status));
   const left = status.leaseRemainingMs;
-  const silent = voters.filter((voter) => !voter.reachable && !voter.holdsLeader).length;
+  const silent = voters.filter((voter) => !voter.reachable).length;
+  const holding = voters.filter((voter) => voter.reachable && voter.holdsLeader).length;
   const since = status.history?.find((led) => led.term === leader?.term)?.from;
   list(leader ? [
     ['Since', since && time(since)],
     ['Lease', `ends in ${(left / 1000).toFixed(1)} s unless it is renewed`],
     ['Work', status.notRenewedMs ? null : status.work],
-    ['Held by', `${voters.filter((voter) => voter.holdsLeader).length} of ${voters.length} voters${silent ? `, ${silent} unknown` : ''}`],
+    ['Held by', `${holding} of ${voters.length} voters${silent ? `, ${silent} unknown` : ''}`],
     ['Term', leader.term],
     ['Address', leader.address],
     ['Cluster', leader.cluster],
@@ -199,7 +224,7 @@ const showOne = (status) => {
   ] : []);
   find('lease').hidden = !leader;
   // Any value below `low` takes the colour of a warning.
-  find('lease').low = status.notRenewedMs ? 0.99 : 0;
+  find('lease').low = status.doubt ? 0.99 : 0;
   find('lease').value = left / status.ttlMs;
   find('elections').hidden = true;
   showCandidates(status, [status], () => doing, leaderUnknown);
@@ -224,54 +249,76 @@ const showOne = (status) => {
   ]));
 };
 
+// A line for each text that `describe` returns, after the names of its elections.
+const grouped = (elections, describe) => {
+  const groups = [...Map.groupBy(elections, describe)];
+  const rest = groups.slice(MAX_NAMED).flatMap(([, some]) => some);
+  const named = groups.slice(0, MAX_NAMED).map(([text, some]) => `${namesOf(some)}: ${text}`);
+  return lines(...named, rest.length && `Also ${namesOf(rest)}.`);
+};
+
 // Renders the status of a set of elections.
 const showSet = (status) => {
-  const { identity, elections } = status;
-  const led = elections.filter((election) => election.role === 'leader').length;
-  const paused = elections.filter((election) => election.phase === 'paused').length;
+  const elections = status.elections.toSorted((a, b) => order.compare(a.election, b.election));
+  const share = (some) => `${some.length} of ${elections.length}`;
   const isUnknown = (one) => one.leaderUnknown || (one.reserved && !one.leader);
-  const unknown = elections.filter(isUnknown).length;
-  const without = elections.filter((one) => !one.leader && !isUnknown(one) && one.phase !== 'paused').length;
-  const late = elections.filter((one) => one.notRenewedMs).length;
-  const others = paused ? `Paused: ${paused} of ${elections.length}` : 'Every election has a leader';
-  const lacking = [
-    without && `Without a leader: ${without} of ${elections.length}`,
-    unknown && `Leader unknown: ${unknown} of ${elections.length}`,
-    late && `Not renewed: ${late} of ${elections.length}`,
-  ].filter(Boolean).join('. ');
-  headline(status.outdated ? 'The leaders are unknown' : lacking || others, 'Quorate', status.outdated || lacking);
-  put(find('candidate'), `seen from ${identity}${status.outdated ? '' : ` (leads ${led} of ${elections.length})`}`);
-  const unready = elections.filter((election) => !isWorking(election));
-  const problem = unready.length ? `Work that is not ready: ${unready.length} of ${elections.length}` : '';
-  const reserved = elections.some((election) => election.reserved);
-  const whyNoLeader = (reserved && RESERVED) || (without && lackOfVotes(status)) || (unknown && HIDDEN_LEADER);
-  put(find('problem'), status.outdated || lackOfQuorum(status) || whyNoLeader || problem);
+  const isPaused = (one) => one.pause || one.phase === 'paused';
+  const unknown = elections.filter(isUnknown);
+  const without = elections.filter((one) => !one.leader && !isUnknown(one) && !isPaused(one));
+  const failing = elections.filter((one) => one.failures);
+  const unready = elections.filter((one) => !isWorking(one));
+  const counted = (groups) => Object.entries(groups).flatMap(([label, some]) => (some.length ? `${label}: ${share(some)}` : []));
+  const faults = counted({
+    'Without a leader': without,
+    'Leader unknown': unknown,
+    'Lease in doubt': elections.filter((one) => one.doubt),
+    'Work not ready': unready,
+    'Work interrupted recently': failing,
+  });
+  const summary = lines(...faults, ...counted({ Paused: elections.filter(isPaused) }));
+  const otherwise = elections.length ? 'Every election has a leader' : 'No elections';
+  headline(status.outdated ? 'The leaders are unknown' : summary || otherwise, 'Quorate', status.outdated || faults.length);
+  const led = elections.filter((one) => one.role === 'leader');
+  const isSure = !status.outdated && !led.some((one) => one.doubt);
+  put(find('candidate'), `seen from ${status.identity}${isSure ? ` (leads ${share(led)})` : ''}`);
+
+  const reserved = elections.some((one) => one.reserved);
+  const whyNoLeader = (reserved && RESERVED) || (without.length && lackOfVotes(status)) || (unknown.length && HIDDEN_LEADER);
+  put(find('problem'), status.outdated || lackOfQuorum(status) || whyNoLeader || '');
+  put(find('failures'), grouped(failing, (one) => sentence(reasonOf(one.failures.last))));
+  put(find('pause'), grouped(elections.filter((one) => one.pause), describePause));
   // Clear the single-election view, which an earlier process at this address may have filled.
   list([]);
-  showPause(null);
   find('lease').hidden = true;
   ['voters', 'history', 'changes'].forEach((id) => fill(id, []));
-  showCandidates(status, elections, (share) => {
-    const overdue = share.find((one) => one.notRenewedMs);
-    return `leads ${share.length} of ${elections.length}${overdue ? `, but ${notRenewed(overdue)}` : ''}`;
-  }, unknown > 0);
-  const wanted = find('filter').value.trim().toLowerCase();
-  const leaderText = (one) => {
-    if (one.notRenewedMs) return `${whole(one.leader)} ${notRenewed(one)}`;
-    return isWorking(one) ? whole(one.leader) : `${whole(one.leader)}, work ${one.work}`;
+  showCandidates(status, elections, (own) => {
+    const [steady, unsteady] = [own.filter((one) => !one.doubt), own.filter((one) => one.doubt)];
+    const parts = [steady.length && `leads ${share(steady)}`, unsteady.length && `${unsteady[0].doubt} in ${share(unsteady)}`];
+    return parts.filter(Boolean).join('; ');
+  }, unknown.length > 0);
+
+  const rowOf = (one) => {
+    const leader = one.leader ? [whole(one.leader), one.doubt].filter(Boolean).join(' ') : (isUnknown(one) ? 'unknown' : 'nobody');
+    const note = lines(describeWork(one), describeFailures(one), describePause(one));
+    return [
+      [one.election, 'name', address(one.election)],
+      [leader, one.leader && isHealthy(one) ? 'name' : 'name bad'],
+      [one.backsOff ? 'waits to restart' : one.phase],
+      [note, one.failures || !isWorking(one) ? 'name bad' : 'name'],
+      [String(one.leader?.term ?? '')],
+    ];
   };
-  const noLeaderText = (one) => (isUnknown(one) ? 'unknown' : 'nobody');
-  const texts = (one) => [one.election, one.leader ? leaderText(one) : noLeaderText(one), one.phase];
-  const found = elections.filter((one) => texts(one).some((text) => text.toLowerCase().includes(wanted)));
-  found.sort((a, b) => order.compare(a.election, b.election));
-  fill('elections', found.slice(0, MAX_ROWS).map((one) => [
-    [one.election, 'name', address(one.election)],
-    [texts(one)[1], one.leader && isHealthy(one) ? 'name' : 'bad'],
-    one.phase,
-    String(one.leader?.term ?? ''),
-  ]));
+  // Faults come first, or the limit on the rows could hide them. Then come pauses.
+  const rank = (one) => {
+    if (one.failures || !isHealthy(one)) return 0;
+    return isPaused(one) ? 1 : (one.leader ? 2 : 0);
+  };
+  const wanted = find('filter').value.trim().toLowerCase();
+  const found = elections.toSorted((a, b) => rank(a) - rank(b)).map(rowOf)
+    .filter((row) => row.slice(0, -1).some(([text]) => text.toLowerCase().includes(wanted)));
+  fill('elections', found.slice(0, MAX_ROWS));
   find('elections').hidden = false;
-  put(find('shown'), `${Math.min(found.length, MAX_ROWS)} of ${elections.length} are shown`);
+  put(find('shown'), `${share(found.slice(0, MAX_ROWS))} are shown`);
 };
 
 const draw = (status) => {

@@ -43,14 +43,22 @@ const drawTrack = (track, cells) => repeat(track, 'cell', cells, (cell, { column
   put(cell.firstChild, text);
 });
 
-const leaderName = (led) => (led.isUnlisted ? 'an unlisted leader' : whole(led));
+// Adds the address to a name that several processes use. A pod's name is unique, although its address changes.
+const laneNamer = (leaderships, candidates) => {
+  const processes = [...leaderships.filter((led) => !led.revision), ...candidates.filter((one) => !one.silentMs)];
+  const isShared = (name) => new Set(processes.flatMap((one) => (one.identity === name && one.address) || [])).size > 1;
+  return (one) => {
+    if (one.isUnlisted) return 'an unlisted leader';
+    return one.address && isShared(one.identity) ? `${whole(one)} at ${one.address}` : whole(one);
+  };
+};
 
 const describeLeadership = (led) => {
-  const { isCurrent, isEndUnknown, from, ms, change, gap } = led;
+  const { name, isCurrent, isEndUnknown, from, ms, change, gap } = led;
   const start = from ? ` ${isCurrent ? 'since' : 'from'} ${time(from)}` : '';
   const length = ms === null ? '' : `, for ${isEndUnknown ? 'at least ' : ''}${duration(ms)}`;
   return [
-    `${leaderName(led)} ${isCurrent ? 'has led' : 'led'}${start}${length}.`,
+    `${name} ${isCurrent ? 'has led' : 'led'}${start}${length}.`,
     isEndUnknown && 'The time of the end is unknown.',
     change && `End: ${change.reason} (${change.verdict}).`,
     gap?.ms != null && `Then nobody led for ${duration(gap.ms)}.`,
@@ -60,7 +68,7 @@ const describeLeadership = (led) => {
 const drawLanes = (leaderships, candidates) => {
   const lanes = new Map();
   leaderships.forEach((led, index) => {
-    const name = leaderName(led);
+    const { name } = led;
     if (!lanes.has(name)) lanes.set(name, { name, kind: led.isUnlisted ? 'aside' : '', cells: [] });
     lanes.get(name).cells.push({
       column: barColumn(index),
@@ -69,8 +77,9 @@ const drawLanes = (leaderships, candidates) => {
     });
   });
 
-  for (const { identity: name } of candidates) {
-    const hasLed = leaderships.some((led) => led.identity === name);
+  for (const { identity, address, name } of candidates) {
+    // A leader's name includes its cluster, which the list of candidates does not give.
+    const hasLed = leaderships.some((led) => led.identity === identity && (name === identity || led.address === address));
     if (!hasLed && lanes.size < MAX_LANES_WITH_IDLE) lanes.set(name, { name, cells: [] });
   }
 
@@ -91,16 +100,17 @@ const drawLanes = (leaderships, candidates) => {
   });
 };
 
-// Changes with the same reason share a letter. The legend begins with the most frequent reason for churn.
+// Changes with the same reason and verdict share a letter. The legend begins with the most frequent reason for churn.
 const drawChanges = (leaderships) => {
   const groups = new Map();
   const marks = leaderships.flatMap(({ change }, index) => {
     if (!change) return [];
-    if (!groups.has(change.reason)) {
+    const key = `${change.verdict} ${change.reason}`;
+    if (!groups.has(key)) {
       const letter = String.fromCharCode('A'.charCodeAt(0) + groups.size);
-      groups.set(change.reason, { ...change, letter, kind: `mark ${change.verdict.replace(' ', '-')}`, count: 0 });
+      groups.set(key, { ...change, letter, kind: `mark ${change.verdict.replace(' ', '-')}`, count: 0 });
     }
-    const group = groups.get(change.reason);
+    const group = groups.get(key);
     group.count += 1;
     return [{ column: barColumn(index), text: group.letter, kind: group.kind }];
   });
@@ -160,13 +170,15 @@ const drawButtons = (leaderships) => {
 };
 
 const showTimeline = (status) => {
-  const leaderships = leadershipsOf(status);
+  const unnamed = [leadershipsOf(status), status.candidates ?? []];
+  const nameOf = laneNamer(...unnamed);
+  const [leaderships, candidates] = unnamed.map((all) => all.map((one) => ({ ...one, name: nameOf(one) })));
   find('timeline').hidden = leaderships.length === 0;
   find('chart').style.setProperty('--columns', leaderships.map(columnsOf).join(' '));
   put(find('churn'), summarizeChurn(leaderships, status.outdated ? null : status.now));
 
   drawChanges(leaderships);
-  drawLanes(leaderships, status.candidates ?? []);
+  drawLanes(leaderships, candidates);
   drawButtons(leaderships);
   drawTrack(find('ticks'), leaderships.flatMap(({ from }, index) => (from ? [{ column: barColumn(index), text: time(from) }] : [])));
   put(find('now'), status.outdated ? time(status.now) : 'now');
