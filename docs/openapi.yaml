@@ -578,6 +578,7 @@ components:
         notRenewedMs:
           $ref: "#/components/schemas/Milliseconds"
           description: For how long another leader has not been seen to renew. Present only if it has not renewed for half of its TTL.
+        failures: { $ref: "#/components/schemas/Failures" }
         work: { $ref: "#/components/schemas/Work" }
         voter: { type: array, items: { $ref: "#/components/schemas/Voter" } }
         voterChange: { $ref: "#/components/schemas/VoterChange" }
@@ -645,6 +646,9 @@ components:
               notRenewedMs: { $ref: "#/components/schemas/Milliseconds" }
               reserved: { type: boolean, description: "Present and true if the name is held on the former server of a voter's address." }
               work: { $ref: "#/components/schemas/Work" }
+              failures: { $ref: "#/components/schemas/Failures" }
+              backsOff: { type: boolean, description: "Present and true if `phase` is `resigned` because the work has failed or ended here." }
+              pause: { $ref: "#/components/schemas/Pause", description: Absent unless the election is paused. }
         candidates: { $ref: "#/components/schemas/Candidates" }
         absentRevisions: { $ref: "#/components/schemas/AbsentRevisions" }
 
@@ -692,6 +696,15 @@ components:
     Work:
       description: The state of the leader's work. Absent if the leader has no command, or publishes no state.
       enum: [stopped, starting, ready, unready, stopping, failed]
+
+    Failures:
+      description: The leaderships of the last five minutes whose work failed, or else two or more whose command exited with 0. Absent if there are none.
+      type: object
+      required: [count, identities, last]
+      properties:
+        count: { type: integer, minimum: 1, description: "A lower bound, because the history is short." }
+        identities: { type: array, items: { type: string }, description: The names of their leaders. }
+        last: { $ref: "#/components/schemas/Leadership" }
 
     Voter:
       type: object
@@ -772,6 +785,8 @@ components:
         rollout: { type: boolean, description: "Whether a rollout stopped the leader's pod, once that is known (docs/reference/churn.md)." }
         afterRelease: { type: boolean, description: "True if the previous leader is known to have released its lease." }
         expiredTerm: { $ref: "#/components/schemas/Term", description: "The previous leader's term, if its lease expired." }
+        address: { type: string, description: "The leader's `advertise` address." }
+        failure: { type: string, description: "Which health check, probe or hook failed, as a message for people." }
 
     LeaderChange:
       type: object
