@@ -341,11 +341,12 @@ bench-plot: ## draw the rate of locks over the number of tasks from the last res
 	mv target/locks-over-tasks.svg docs/design/
 
 .PHONY: bench-python
-bench-python: wheel ## Redis locks for Python side by side: alone, after a pause of the process, and under contention
+bench-python: wheel ## Redis locks for Python side by side: alone, after a pause, and under contention (OPTIONS=…: only bench/python.py)
 	@scripts/tools.sh server neighbours python
 	$(UNPACK)
-	$(PYTHON) bench/python.py
-	$(PYTHON) bench/python_turns.py
+	cargo build --release --locked --quiet --manifest-path bench/rivals/Cargo.toml
+	$(PYTHON) bench/python.py $(OPTIONS)
+	$(if $(OPTIONS),,$(PYTHON) bench/python_turns.py)
 
 ##@ Packages and releases
 

@@ -5,7 +5,12 @@
 #   BENCH_QUICK=1         few samples, in some three minutes: shows that everything runs, measures little
 #   BENCH_RESULTS=FILE    one JSON line a figure (default target/bench.jsonl)
 #   BENCH_EARLIER=FILE    the build of an earlier commit to compare with, as bench/earlier.sh prints it
+#   BENCH_TURNS=N         turns of each contender for free locks (default 17, and 6 at a distance); a fifth as many long ones
+#   BENCH_NAMES=LIST      their names (default one,several,new)
+#   BENCH_TASKS=LIST      their tasks at once (default 1,64)
 #   BENCH_GROUPS=N        groups of five servers at once, where quorums are lost
+#
+# One comparison, in half a minute: BENCH_NAMES=several bench/run.sh quorate:locks-3,rivals:etcd-locks
 #
 # Fails if a leader was told to lead past its validity, and never because a figure is slow.
 set -euo pipefail

@@ -1,5 +1,5 @@
-//! Locks on free names, compared with one bare round each: a script that sets or deletes a key, sent to all five servers
-//! at the same time, until three have responded. No lock on five servers can do with less.
+//! Contenders for locks on free names: Quorate, and one bare round each. That is a script that sets or deletes a key,
+//! sent to all five servers at the same time, until three have responded. No lock on five servers can do with less.
 
 use std::process;
 use std::time::Duration;
@@ -12,54 +12,54 @@ use quorate_redis::DEFAULT_KEY_PREFIX;
 use redis::aio::MultiplexedConnection;
 use redis::{Client, Script};
 
-use crate::figure::{OUR_THREE_SERVERS, OUR_TRIES};
-use crate::locking::{self, FEW_TASKS, Locker, MANY_TASKS};
-use crate::setting::round_trip_ms;
-use crate::{let_a_day_pass, report_figure_in};
+use crate::let_a_day_pass;
+use crate::locking::{self, Locker};
 
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 const TTL: Duration = Duration::from_secs(10);
 /// The first lock waits until the voters' memories are old enough.
 const START_LIMIT: Duration = Duration::from_secs(30);
 
-pub fn measure(urls: &[String]) -> Result<()> {
+/// How Quorate locks on three servers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Variant {
+    Waiting,
+    NoWait,
+    /// Waiting, in the voters' first ten minutes.
+    Young,
+}
+
+pub fn serve_on_five(urls: &[String]) -> Result<()> {
     locking::block_on(async {
         let voters = connect(urls).await?;
-        let bare =
-            locking::measure("one bare round each", "anything", Bare::new(urls).await?, FEW_TASKS).await?;
-        let ours = locking::measure("Quorate", "", Quorate::on_five(voters), FEW_TASKS).await?;
-        if round_trip_ms() > 0 {
-            return Ok(());
-        }
-        for (ours, bare) in ours.iter().zip(&bare).filter(|(ours, _)| ours.at_once == 1) {
-            let what = |step| format!("one lock on a {} name: {step}, p50 over a bare round", ours.names);
-            report_figure_in("times", &what("take"), ours.take_p50_ms / bare.take_p50_ms)?;
-            report_figure_in("times", &what("release"), ours.release_p50_ms / bare.release_p50_ms)?;
-        }
-        Ok(())
+        let locker = Quorate { voters, key_prefix: DEFAULT_KEY_PREFIX.to_owned(), wait: START_LIMIT };
+        locking::serve("Quorate", "", locker).await
     })
 }
 
-/// On as many servers as etcd has members: in the steady state, without waiting, and in the voters' first ten minutes.
-pub fn measure_on_three(urls: &[String]) -> Result<()> {
-    const TASKS: &[usize] = &[1, 64];
+/// On as many servers as etcd has members.
+pub fn serve_on_three(urls: &[String], variant: Variant) -> Result<()> {
+    let (who, wait) = match variant {
+        Variant::Waiting => ("Quorate, three servers", START_LIMIT),
+        Variant::NoWait => ("Quorate, three servers, no wait", Duration::ZERO),
+        Variant::Young => ("Quorate, three servers, young", START_LIMIT),
+    };
     locking::block_on(async {
-        // Voters are young for each new key prefix. Its wait for a TTL passes while the others are measured.
-        let young = tokio::spawn(Quorate::on_three(urls, format!("young-{}", process::id()))?.started());
-
-        let steady = Quorate::on_three(urls, "three".to_owned())?.started().await?;
-        let_a_day_pass(urls, &steady.key_prefix)?;
-        locking::measure(OUR_THREE_SERVERS, "", steady.clone(), TASKS).await?;
-        locking::measure(OUR_TRIES, "", Quorate { wait: Duration::ZERO, ..steady }, TASKS).await?;
-
-        locking::measure(&format!("{OUR_THREE_SERVERS}, young"), "", young.await??, TASKS).await.map(drop)
+        let voters = Voters::new(NAMES.into_iter().zip(urls).take(3))?;
+        // Contenders share no state, and voters are young for each new key prefix.
+        let key_prefix = format!("three-{}", process::id());
+        let locker = Quorate { voters, key_prefix, wait: START_LIMIT };
+        locker.take("first".to_owned()).await?.release().await;
+        if variant != Variant::Young {
+            let_a_day_pass(urls, &locker.key_prefix)?;
+        }
+        locking::serve(who, "", Quorate { wait, ..locker }).await
     })
 }
 
-/// Many more tasks than the servers can serve at once.
-pub fn measure_burst(urls: &[String]) -> Result<()> {
+pub fn serve_bare(urls: &[String]) -> Result<()> {
     locking::block_on(async {
-        locking::measure("Quorate", "", Quorate::on_five(connect(urls).await?), MANY_TASKS).await.map(drop)
+        locking::serve("one bare round each", "anything", Bare::new(urls).await?).await
     })
 }
 
@@ -71,29 +71,10 @@ pub async fn connect(urls: &[String]) -> Result<Voters> {
     Ok(voters)
 }
 
-#[derive(Clone)]
 struct Quorate {
     voters: Voters,
     key_prefix: String,
     wait: Duration,
-}
-
-impl Quorate {
-    fn on_five(voters: Voters) -> Self {
-        Self { voters, key_prefix: DEFAULT_KEY_PREFIX.to_owned(), wait: START_LIMIT }
-    }
-
-    /// Another list of voters needs another key prefix.
-    fn on_three(urls: &[String], key_prefix: String) -> Result<Self> {
-        let voters = Voters::new(NAMES.into_iter().zip(urls).take(3))?;
-        Ok(Self { voters, key_prefix, wait: START_LIMIT })
-    }
-
-    /// Waits until the voters grant.
-    async fn started(self) -> Result<Self> {
-        self.take("first".to_owned()).await?.release().await;
-        Ok(self)
-    }
 }
 
 impl Locker for Quorate {

@@ -41,6 +41,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 
 use figure::{Line, Quantity};
+use locks::Variant;
 use setting::numbers;
 
 fn main() -> Result<()> {
@@ -59,9 +60,11 @@ fn main() -> Result<()> {
         ["many"] => many::measure(),
         ["member", arguments @ ..] => return member::play(arguments),
         ["idle"] => idle::measure(&urls()?),
-        ["locks"] => locks::measure(&urls()?),
-        ["locks-3"] => locks::measure_on_three(&urls()?),
-        ["burst"] => locks::measure_burst(&urls()?),
+        ["locks"] => return locks::serve_on_five(&urls()?),
+        ["locks-3"] => return locks::serve_on_three(&urls()?, Variant::Waiting),
+        ["locks-no-wait"] => return locks::serve_on_three(&urls()?, Variant::NoWait),
+        ["locks-young"] => return locks::serve_on_three(&urls()?, Variant::Young),
+        ["locks-bare"] => return locks::serve_bare(&urls()?),
         ["waiters"] => waiters::measure(&urls()?),
         ["idle-elections"] => idle_elections::measure(),
         ["leases"] => leases::measure(&urls()?),
@@ -69,7 +72,8 @@ fn main() -> Result<()> {
         ["server-time"] => server_time::measure(&urls()?),
         _ => bail!(
             "usage: bench-quorate election | hand-over | hand-over-3 | crash | quorum-loss | exec-start | exec-next | exec-loss | idle \
-             | locks | locks-3 | burst | waiters | leases | names | server-time | many | idle-elections"
+             | locks | locks-3 | locks-no-wait | locks-young | locks-bare | waiters | leases | names \
+             | server-time | many | idle-elections"
         ),
     }?;
     let load = fs::read_to_string("/proc/loadavg")?;

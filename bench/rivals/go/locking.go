@@ -1,80 +1,73 @@
 package main
 
 import (
+	"bufio"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
-	"slices"
 	"sync"
 	"time"
 )
 
 // Locks on free names, measured as bench/rivals/src/locking.rs measures and explains it.
-var (
-	fewTasks  = []int{1, 8, 64}
-	manyTasks = []int{640, 6400, 64000}
-	beginFor  = samples(2*time.Second, 200*time.Millisecond)
-	limit     = samples(15*time.Second, 2*time.Second)
-)
+const severalNames = 16
 
-const (
-	warmUp      = 200 * time.Millisecond
-	warmUpTasks = 8
-)
+var limit = samples(15*time.Second, 5*time.Second)
 
-// Which names a task locks.
-type names string
+// One turn: each task takes at least Locks locks, and begins further ones until ForMs have passed.
+type order struct {
+	Names string `json:"names"`
+	Tasks int    `json:"tasks"`
+	Locks int    `json:"locks"`
+	ForMs int64  `json:"for_ms"`
+}
 
-const (
-	reusedNames names = "reused"
-	newNames    names = "new"
-)
-
-// What the tasks of one run have done.
+// What the tasks of one turn have done.
 type outcome struct {
 	take, release []time.Duration
 	failed        int
 }
 
-func measureLocks(who, lacks string, lock locker, tasks []int) {
-	measure := func(kind names, atOnce int) {
-		began, used := time.Now(), readProcessorTime()
-		done := run(lock, kind, atOnce, beginFor)
+// Prints a figure for each order, until the input ends.
+func serveLocks(who, lacks string, lock locker) {
+	first := 0
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		var asked order
+		check(json.Unmarshal(lines.Bytes(), &asked))
+		used, began := readProcessorTime(), time.Now()
+		done := run(lock, asked, first)
+		took := time.Since(began)
 		line := newFigure(who, used, len(done.take))
-		line["per_second"] = float64(len(done.take)) / time.Since(began).Seconds()
-		line["names"], line["at_once"], line["failed"], line["lacks"] = kind, atOnce, done.failed, lacks
+		first += asked.Locks
+		line["per_second"] = float64(len(done.take)) / took.Seconds()
+		line["names"], line["at_once"], line["failed"], line["lacks"] = asked.Names, asked.Tasks, done.failed, lacks
 		line["take_p50_ms"], line["take_p99_ms"] = quantile(done.take, 0.5), quantile(done.take, 0.99)
 		line["release_p50_ms"], line["release_p99_ms"] = quantile(done.release, 0.5), quantile(done.release, 0.99)
 		line.print("locks")
 	}
-	run(lock, newNames, warmUpTasks, warmUp)
-	for _, atOnce := range tasks {
-		if slices.Contains(fewTasks, atOnce) {
-			// The first use of each name is not counted.
-			run(lock, reusedNames, atOnce, 0)
-			measure(reusedNames, atOnce)
-		}
-	}
-	for _, atOnce := range tasks {
-		measure(newNames, atOnce)
-	}
 }
 
-// A task ends at its first error.
-func run(lock locker, kind names, atOnce int, beginFor time.Duration) outcome {
+// The rotation of several names goes on at `first`. A task ends at its first error.
+func run(lock locker, asked order, first int) outcome {
 	// Not a deadline, which the client would send to the servers.
 	ctx, giveUp := context.WithCancel(context.Background())
 	defer time.AfterFunc(limit, giveUp).Stop()
 	var done outcome
 	var guard sync.Mutex
 	var tasks sync.WaitGroup
-	began := time.Now()
-	for task := range atOnce {
+	began, process := time.Now(), os.Getpid()
+	for task := range asked.Tasks {
 		tasks.Go(func() {
-			name := fmt.Sprintf("lock-%d-%d", os.Getpid(), task)
-			for number := 0; number == 0 || time.Since(began) < beginFor; number++ {
-				if kind == newNames {
-					name = fmt.Sprintf("lock-%d-%d-%d", began.UnixNano(), task, number)
+			for number := 0; number < asked.Locks || time.Since(began).Milliseconds() < asked.ForMs; number++ {
+				var name string
+				switch asked.Names {
+				case "one":
+					name = fmt.Sprintf("lock-%d-%d", process, task)
+				case "several":
+					name = fmt.Sprintf("lock-%d-%d-%d", process, task, (first+number)%severalNames)
+				default:
+					name = fmt.Sprintf("lock-%d-%d-%d-%d", process, began.UnixNano(), task, number)
 				}
 				take, release, err := takeAndRelease(ctx, lock, name)
 				guard.Lock()

@@ -26,15 +26,13 @@ func main() {
 	switch strings.Join(os.Args[1:], " ") {
 	case "redsync":
 		lacks := "renewal, a fencing token, safety when servers restart or clocks step, release notifications"
-		measureLocks("redsync (Go)", lacks, connectRedsync(), fewTasks)
+		serveLocks("redsync (Go)", lacks, connectRedsync())
 	case "etcd-locks":
-		measureLocks("etcd", "", connectEtcd(), fewTasks)
-	case "etcd-burst":
-		measureLocks("etcd", "", connectEtcd(), manyTasks)
+		serveLocks("etcd", "", connectEtcd())
 	case "etcd-waiters":
 		measureWaiters("etcd", connectEtcd)
 	default:
-		log.Fatal("usage: rivals-go redsync | etcd-locks | etcd-burst | etcd-waiters")
+		log.Fatal("usage: rivals-go redsync | etcd-locks | etcd-waiters")
 	}
 }
 

@@ -10,9 +10,6 @@ use serde::{Deserialize, Serialize};
 
 /// A run is cut into so many slices; the spread of their medians is the noise that is printed with each figure.
 const SLICES: usize = 5;
-/// The figures of locks on as many servers as etcd has members.
-pub const OUR_THREE_SERVERS: &str = "Quorate, three servers";
-pub const OUR_TRIES: &str = "Quorate, three servers, no wait";
 /// The figures of handovers, which the table compares.
 pub const OUR_HAND_OVER: &str = "Quorate handover, 3 standbys";
 pub const OUR_HAND_OVER_ON_THREE: &str = "Quorate handover, three servers";
@@ -25,6 +22,7 @@ pub const ETCD_HAND_OVER: &str = "etcd election handover, 3 standbys";
 pub enum Line {
     Figure(Figure),
     Locks(LockFigure),
+    Ratio(Ratio),
     Waiters(WaiterFigure),
     CutOff(CutOff),
     Quantity(Quantity),
@@ -50,8 +48,10 @@ pub struct Figure {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Names {
-    /// Each task locks one name again and again, as most programs do.
-    Reused,
+    /// The same name again and again. Terms are milliseconds, so Quorate keeps up at most 1,000 locks a second on it.
+    One,
+    /// Reused names in rotation, so that none gets near that limit.
+    Several,
     /// An unused name each time, which is Quorate's best case.
     New,
 }
@@ -59,7 +59,8 @@ pub enum Names {
 impl fmt::Display for Names {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.pad(match self {
-            Self::Reused => "reused",
+            Self::One => "one",
+            Self::Several => "several",
             Self::New => "new",
         })
     }
@@ -85,6 +86,21 @@ pub struct LockFigure {
     pub release_p99_ms: f64,
     /// What it does not promise.
     pub lacks: String,
+}
+
+/// The rate of one contender's locks over that of another, in the same rounds of turns.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Ratio {
+    pub ours: String,
+    pub theirs: String,
+    pub round_trip_ms: u32,
+    pub names: Names,
+    pub at_once: usize,
+    pub turns: usize,
+    pub median: f64,
+    /// Has the true median with the probability `confidence`, if the turns are independent.
+    pub interval: (f64, f64),
+    pub confidence: f64,
 }
 
 /// Clients that take turns at one lock.

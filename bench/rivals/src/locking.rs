@@ -1,31 +1,35 @@
 //! Locks on free names, measured in the same way for all: each of several tasks takes a name of its own and releases it.
 //!
-//! Each task takes at least one lock, and further ones for [`BEGIN_FOR`]. The rate counts until the last has ended, so
-//! a library gains nothing by leaving tasks waiting. Shared by the two programs that measure; `go/locking.go` is the
-//! same for Go.
+//! A contender does one turn for each [`Order`] on its standard input, which `turns.rs` writes. The rate counts until
+//! the last task has ended, so a library gains nothing by leaving tasks waiting. Shared by the two programs that measure;
+//! `go/locking.go` is the same for Go.
 
 use std::future::Future;
-use std::process;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::{io, process};
 
 use anyhow::{Context, Result};
+use serde::{Deserialize, Serialize};
 use tokio::runtime::Builder;
 use tokio::task::JoinSet;
 
 use crate::figure::{Line, LockFigure, Names, quantile, samples};
 use crate::setting::{ProcessorTime, round_trip_ms};
 
-/// How many tasks run at the same time: as in a service, and as in a burst.
-pub const FEW_TASKS: &[usize] = &[1, 8, 64];
-pub const MANY_TASKS: &[usize] = &[640, 6400, 64_000];
-/// For how long tasks begin new locks, and for how long with `BENCH_QUICK=1`.
-const BEGIN_FOR: (Duration, Duration) = (Duration::from_secs(2), Duration::from_millis(200));
-/// When tasks are given up, so that a library that collapses ends in time, too.
-const LIMIT: (Duration, Duration) = (Duration::from_secs(15), Duration::from_secs(2));
-/// Not counted: connections, script caches and branch predictors warm up.
-const WARM_UP: Duration = Duration::from_millis(200);
-const WARM_UP_TASKS: usize = 8;
+/// How many names a task has with [`Names::Several`].
+pub const SEVERAL_NAMES: usize = 16;
+/// When tasks are given up, so that a library that collapses ends in time, too. The second is for `BENCH_QUICK=1`.
+const LIMIT: (Duration, Duration) = (Duration::from_secs(15), Duration::from_secs(5));
+
+/// One turn: each task takes at least `locks` locks, and begins further ones until `for_ms` have passed.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub struct Order {
+    pub names: Names,
+    pub tasks: usize,
+    pub locks: usize,
+    pub for_ms: u32,
+}
 
 /// One way to lock.
 pub trait Locker: Send + Sync + 'static {
@@ -37,7 +41,7 @@ pub trait Locker: Send + Sync + 'static {
     fn release(&self, lock: Self::Lock) -> impl Future<Output = Result<()>> + Send;
 }
 
-/// What the tasks of one run have done.
+/// What the tasks of one turn have done.
 #[derive(Default)]
 struct Outcome {
     take_ms: Vec<f64>,
@@ -53,35 +57,26 @@ pub fn block_on<T>(measuring: impl Future<Output = Result<T>>) -> Result<T> {
     measured
 }
 
-/// Prints and returns a figure for each number of tasks and kind of names. `lacks` is what the locker does not promise.
-pub async fn measure<L: Locker>(
-    who: &str,
-    lacks: &str,
-    locker: L,
-    tasks: &[usize],
-) -> Result<Vec<LockFigure>> {
+/// Prints a figure for each order, until the input ends. `lacks` is what the locker does not promise.
+///
+/// Blocks its thread between turns, so it must be awaited by [`block_on`] and not in a task.
+pub async fn serve<L: Locker>(who: &str, lacks: &str, locker: L) -> Result<()> {
     let locker = Arc::new(locker);
-    let mut figures = Vec::new();
-    run(&locker, Names::New, WARM_UP_TASKS, WARM_UP).await?;
-    // In a burst, few tasks get to a second lock.
-    let reused =
-        tasks.iter().filter(|at_once| FEW_TASKS.contains(at_once)).map(|&at_once| (Names::Reused, at_once));
-    for (names, at_once) in reused.chain(tasks.iter().map(|&at_once| (Names::New, at_once))) {
-        if names == Names::Reused {
-            // The first use of each name is not counted.
-            run(&locker, names, at_once, Duration::ZERO).await?;
-        }
-        let began = Instant::now();
+    let mut first = 0;
+    for line in io::stdin().lines() {
+        let order: Order = serde_json::from_str(&line?)?;
         let used = ProcessorTime::now()?;
-        let Outcome { take_ms, release_ms, failed } =
-            run(&locker, names, at_once, samples(BEGIN_FOR.0, BEGIN_FOR.1)).await?;
+        let began = Instant::now();
+        let Outcome { take_ms, release_ms, failed } = run(&locker, order, first).await?;
+        let took = began.elapsed();
         let (client_cpu_ms, servers_cpu_ms) = used.since_for_each(take_ms.len())?;
-        let figure = LockFigure {
+        first += order.locks;
+        Line::Locks(LockFigure {
             who: who.to_owned(),
             round_trip_ms: round_trip_ms(),
-            names,
-            at_once,
-            per_second: f64::from(u32::try_from(take_ms.len())?) / began.elapsed().as_secs_f64(),
+            names: order.names,
+            at_once: order.tasks,
+            per_second: f64::from(u32::try_from(take_ms.len())?) / took.as_secs_f64(),
             failed,
             client_cpu_ms,
             servers_cpu_ms,
@@ -90,33 +85,29 @@ pub async fn measure<L: Locker>(
             release_p50_ms: quantile(&release_ms, 0.5),
             release_p99_ms: quantile(&release_ms, 0.99),
             lacks: lacks.to_owned(),
-        };
-        Line::Locks(figure.clone()).print()?;
-        figures.push(figure);
+        })
+        .print()?;
     }
-    Ok(figures)
+    Ok(())
 }
 
-/// A task ends at its first error.
-async fn run<L: Locker>(
-    locker: &Arc<L>,
-    names: Names,
-    at_once: usize,
-    begin_for: Duration,
-) -> Result<Outcome> {
+/// The rotation of several names goes on at `first`. A task ends at its first error.
+async fn run<L: Locker>(locker: &Arc<L>, order: Order, first: usize) -> Result<Outcome> {
+    let begin_for = Duration::from_millis(order.for_ms.into());
     let began = Instant::now();
     let run = SystemTime::now().duration_since(UNIX_EPOCH)?.as_nanos();
     let process = process::id();
     let outcome = Arc::new(Mutex::new(Outcome::default()));
     let mut tasks = JoinSet::new();
-    for task in 0..at_once {
+    for task in 0..order.tasks {
         let locker = Arc::clone(locker);
         let outcome = Arc::clone(&outcome);
         tasks.spawn(async move {
-            for number in 0_u64.. {
-                let name = match names {
-                    Names::Reused => format!("lock-{process}-{task}"),
-                    Names::New => format!("lock-{run}-{task}-{number}"),
+            for number in 0_usize.. {
+                let name = match order.names {
+                    Names::One => format!("lock-{process}-{task}"),
+                    Names::Several => format!("lock-{process}-{task}-{}", (first + number) % SEVERAL_NAMES),
+                    Names::New => format!("lock-{process}-{run}-{task}-{number}"),
                 };
                 let took = take_and_release(&*locker, name).await;
                 let mut outcome = outcome.lock().unwrap_or_else(PoisonError::into_inner);
@@ -126,7 +117,7 @@ async fn run<L: Locker>(
                 };
                 outcome.take_ms.push(take.as_secs_f64() * 1000.0);
                 outcome.release_ms.push(release.as_secs_f64() * 1000.0);
-                if began.elapsed() > begin_for {
+                if number + 1 >= order.locks && began.elapsed() >= begin_for {
                     return;
                 }
             }

@@ -3,6 +3,7 @@
 //! `rivals with-servers COMMAND…` starts five Redis servers on loopback, names their ports in `BENCH_PORTS` and their
 //! process ids in `BENCH_PIDS`, runs the command, and ends the servers. `at-distance MS COMMAND…` puts a relay
 //! before them, and `with-etcd COMMAND…` starts etcd. Every other command is one part: it prints a JSON line per figure.
+//! `in-turns` and `in-bursts` give orders to contenders for free locks, such as `redlock-locks`.
 //! `table` and `plot` make one table and one picture from the lines of all parts, also those of Quorate.
 
 mod act;
@@ -19,6 +20,7 @@ mod relay;
 mod servers;
 mod setting;
 mod table;
+mod turns;
 mod wrapper;
 mod wrappers;
 
@@ -38,10 +40,11 @@ fn main() -> Result<()> {
         ["at-distance", ms, command, rest @ ..] => {
             servers::at_distance(&ports()?, ms.parse()?, command, rest)
         }
+        ["in-turns", contenders @ ..] => turns::measure(contenders),
+        ["in-bursts", contender] => turns::measure_bursts(contender),
         ["bare"] => bare::measure(&ports()?),
         ["redlock"] => redlock::measure(&ports()?),
-        ["redlock-locks"] => redlock::measure_locks(&ports()?, locking::FEW_TASKS),
-        ["redlock-burst"] => redlock::measure_locks(&ports()?, locking::MANY_TASKS),
+        ["redlock-locks"] => redlock::serve_locks(&ports()?),
         ["redlock-contender", resource, retry_delay_ms] => {
             redlock::contend(&ports()?, resource, Duration::from_millis(retry_delay_ms.parse()?))
         }
@@ -53,7 +56,7 @@ fn main() -> Result<()> {
         ["plot"] => plot::print_plot(),
         _ => bail!(
             "usage: rivals with-servers COMMAND… | with-etcd COMMAND… | at-distance MS COMMAND… | bare | redlock \
-             | redlock-locks | redlock-burst | etcd | wrappers | table | plot"
+             | in-turns CONTENDER… | in-bursts CONTENDER | redlock-locks | etcd | wrappers | table | plot"
         ),
     }
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use anyhow::{Result, ensure};
 
 use crate::figure::{Line, LockFigure, Names};
-use crate::locking::{FEW_TASKS, MANY_TASKS};
 use crate::table::read_lines;
+use crate::turns::{FEW_TASKS, MANY_TASKS};
 
 /// Colours that stay apart for people who are colour-blind.
 const LIBRARIES: [(&str, &str); 3] = [("rslock", "#888888"), ("etcd", "#d55e00"), ("Quorate", "#0072b2")];

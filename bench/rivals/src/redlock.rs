@@ -57,9 +57,9 @@ fn locks(ports: &[u16]) -> Result<()> {
 }
 
 /// Locks on free names, to compare with other libraries.
-pub fn measure_locks(ports: &[u16], tasks: &[usize]) -> Result<()> {
+pub fn serve_locks(ports: &[u16]) -> Result<()> {
     let lacks = "renewal, a fencing token, safety when servers restart or clocks step, release notifications";
-    locking::block_on(locking::measure("rslock", lacks, manager(ports), tasks)).map(drop)
+    locking::block_on(locking::serve("rslock", lacks, manager(ports)))
 }
 
 impl Locker for LockManager {

@@ -5,7 +5,7 @@ use std::io::{self, BufRead};
 
 use anyhow::{Context, Result};
 
-use crate::figure::{CutOff, Line, LockFigure, Quantity, WaiterFigure};
+use crate::figure::{CutOff, Line, LockFigure, Quantity, Ratio, WaiterFigure};
 use crate::ratios::print_ratios;
 
 /// The lines of all parts, from the standard input.
@@ -21,6 +21,7 @@ pub fn read_lines() -> Result<Vec<Line>> {
 pub fn print_table() -> Result<()> {
     let mut notes = Vec::new();
     let mut locks = Vec::new();
+    let mut ratios = Vec::new();
     let mut cuts = Vec::new();
     let mut quantities = Vec::new();
     let mut figures = Vec::new();
@@ -40,6 +41,7 @@ pub fn print_table() -> Result<()> {
                 figures.push(figure);
             }
             Line::Locks(figure) => locks.push(figure),
+            Line::Ratio(ratio) => ratios.push(ratio),
             Line::Waiters(figure) => waiters.push(figure),
             Line::CutOff(cut) => cuts.push(cut),
             Line::Quantity(quantity) => quantities.push(quantity),
@@ -57,6 +59,7 @@ pub fn print_table() -> Result<()> {
     );
     let waiters = medians(waiters, |one| (one.round_trip_ms, one.who.clone()), |one| one.gap_p50_ms);
     print_locks(&locks);
+    print_lock_ratios(&ratios);
     print_waiters(&waiters);
     print_cuts(&cuts);
     println!();
@@ -80,8 +83,8 @@ fn medians<T, K: Ord>(mut runs: Vec<T>, key: impl Fn(&T) -> K, value: impl Fn(&T
 fn print_locks(figures: &[LockFigure]) {
     if !figures.is_empty() {
         println!(
-            "\n{:<32} {:>6} {:>7} {:>7} {:>9} {:>7} {:>19} {:>19} {:>24}",
-            "free locks",
+            "\n{:<32} {:>7} {:>7} {:>7} {:>9} {:>7} {:>19} {:>19} {:>24}",
+            "free locks: the median turn",
             "names",
             "away ms",
             "at once",
@@ -110,13 +113,33 @@ fn print_locks(figures: &[LockFigure]) {
             lacks,
         } = figure;
         println!(
-            "{who:<32} {names:>6} {round_trip_ms:>7} {at_once:>7} {per_second:>9.0} {failed:>7} {take_p50_ms:>9.2} \
+            "{who:<32} {names:>7} {round_trip_ms:>7} {at_once:>7} {per_second:>9.0} {failed:>7} {take_p50_ms:>9.2} \
              {take_p99_ms:>9.2} {release_p50_ms:>9.2} {release_p99_ms:>9.2} {client_cpu_ms:>15.3} {servers_cpu_ms:>8.3}"
         );
         lacking.insert(who, lacks);
     }
     for (who, lacks) in lacking.into_iter().filter(|(_, lacks)| !lacks.is_empty()) {
         println!("  {who} does not promise {lacks}");
+    }
+}
+
+fn print_lock_ratios(ratios: &[Ratio]) {
+    if !ratios.is_empty() {
+        println!(
+            "\n{:<66} {:>7} {:>7} {:>7} {:>6} {:>7}   its interval",
+            "locks a second, turn by turn", "names", "away ms", "at once", "turns", "median"
+        );
+    }
+    for ratio in ratios {
+        let Ratio { ours, theirs, round_trip_ms, names, at_once, turns, median, interval, confidence } =
+            ratio;
+        let what = format!("{ours} ÷ {theirs}");
+        let (low, high) = interval;
+        let percent = confidence * 100.0;
+        println!(
+            "{what:<66} {names:>7} {round_trip_ms:>7} {at_once:>7} {turns:>6} {median:>7.2}   \
+             {low:.2} to {high:.2} ({percent:.0} %)"
+        );
     }
 }
 
