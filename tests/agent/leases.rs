@@ -5,6 +5,7 @@ mod bursts;
 mod cancelled;
 mod faults;
 mod holders;
+mod last_release;
 mod limited_campaigns;
 mod locks;
 mod min_hold;

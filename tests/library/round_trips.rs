@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use quorate::Voters;
-use quorate_testkit::Forwarder;
 use quorate_testkit::candidate::{Voters as Servers, eventually};
+use quorate_testkit::forwarder::Forwarder;
 
 use crate::names::is_clean;
 use crate::{LONG_TTL, WAIT_TIMEOUT, block_on, with_timeout};
