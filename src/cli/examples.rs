@@ -150,7 +150,7 @@ fn commands_in_manual_parse() {
         }
     }
     assert!(refused.is_empty(), "{}", refused.join("\n"));
-    assert!(parsed > 50, "{parsed}");
+    assert!(parsed > 90, "{parsed}");
 }
 
 /// A line of a crontab cannot go on in the next one, and cron's `PATH` is short.

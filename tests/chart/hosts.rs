@@ -133,11 +133,9 @@ fn monitoring_guide_shows_leader_churn_alert_and_dashboard() {
     let filled: Vec<&String> = all.iter().filter(has_data).collect();
     // The others show only faults, or the work of `exec`.
     assert!(filled.len() > all.len() * 3 / 4, "{} of {}", filled.len(), all.len());
-    for series in [
-        "quorate:lease_churn{",
-        "quorate:lease_churn_threshold{",
-        "kubernetes_pod_name, election) (",
-    ] {
+    for series in
+        ["quorate:lease_churn{", "quorate:lease_churn_threshold{", "kubernetes_pod_name, election) ("]
+    {
         assert!(filled.iter().any(|expression| expression.contains(series)), "{series}");
     }
 }

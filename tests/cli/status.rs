@@ -120,7 +120,7 @@ async fn every_form_of_status_shows_addresses_and_who_votes() {
         let mut command = quorate(&words.split(' ').collect::<Vec<_>>(), VOTERS.iter().zip(&fixture.urls));
         let text = quorate_testkit::process::stdout_of(command.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s"));
         assert_eq!(row(&text, "a")[1..3], [&fixture.urls[0], "yes"], "{text}");
-        assert_eq!(row(&text, "c")[1..3], [&fixture.urls[2], "no: does not answer"], "{text}");
+        assert_eq!(row(&text, "c")[1..3], [&fixture.urls[2], "no: requests fail"], "{text}");
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::memory_field;
-use quorate_testkit::releases::released_program;
+use quorate_testkit::released_program;
 
 use super::*;
 

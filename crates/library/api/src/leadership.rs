@@ -348,6 +348,9 @@ impl Drop for LeadershipGuard {
         // Call `end` first: after `mark_dropped` another campaign may begin, and a later `end` would stop
         // that campaign.
         self.inner.control.end(self.term);
+        if is_resigned {
+            self.inner.control.expect_release();
+        }
         self.inner.slot.mark_dropped(if is_resigned { None } else { until });
     }
 }

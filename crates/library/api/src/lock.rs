@@ -187,8 +187,8 @@ impl LockBuilder {
 
     /// Takes the lock if it is free, and gives up as soon as another holder is seen.
     ///
-    /// A try takes a few round trips, or a fifth of the TTL if voters do not respond, and longer if the
-    /// program is short of CPU time or asks for thousands of locks at once. The time between tries counts as
+    /// A try takes a few round trips, or a fifth of the TTL if voters do not respond. It takes longer if this
+    /// program is still releasing the name, is short of CPU time or asks for thousands of locks at once. The time between tries counts as
     /// waiting: the lock of a crashed process is free one TTL after the crash on the same host, and one TTL
     /// after the first try on another host.
     ///

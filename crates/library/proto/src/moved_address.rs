@@ -97,6 +97,8 @@ pub struct ReservationPlan {
     pub awaits_check: bool,
     /// Whether the response to the request waits for the reservation's verdict, for [`max_grant_delay`].
     pub delays_response: bool,
+    /// As what the name is reserved.
+    pub kind: LeaseRequestKind,
 }
 
 impl<C: Clone> AddressState<C> {
@@ -198,7 +200,9 @@ impl<C: Clone> AddressState<C> {
             (Some(RunningCheck::InBackground) | None, true) => (false, true),
         };
         let delays_response = delays_grant && kind != LeaseRequestKind::Renewal;
-        Some(ReservationPlan { awaits_check, delays_response })
+        // The work may begin with a grant that does not wait, and then needs the reservation of a holder.
+        let kind = if delays_response { kind } else { LeaseRequestKind::Renewal };
+        Some(ReservationPlan { awaits_check, delays_response, kind })
     }
 
     /// The reservation to send now; `None` if no move is known.

@@ -101,7 +101,7 @@ impl AddressGuard<'_> {
             if let Some(check_ended) = check_ended {
                 check_ended.await;
             }
-            reservation::reserve_or_follow(&context, request).await
+            reservation::reserve_or_follow(&context, LeaseRequest { kind: plan.kind, ..request }).await
         });
         let limit = max_grant_delay(timeout, self.connection.liveness.last_round_trip());
         plan.delays_response.then_some(async move {

@@ -104,6 +104,12 @@ impl Voter {
         &self.settings().name
     }
 
+    /// The server's URL without a login.
+    #[must_use]
+    pub fn url(&self) -> String {
+        self.settings().endpoint.to_string()
+    }
+
     /// The server's address.
     #[must_use]
     pub fn address(&self) -> &Address {

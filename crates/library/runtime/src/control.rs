@@ -180,6 +180,11 @@ impl CandidateControl {
         self.inbox.set_repeats_campaigns(repeats);
     }
 
+    /// Notes that the work of a lock has stopped, so that its release follows at once.
+    pub fn expect_release(&self) {
+        self.inbox.expect_release();
+    }
+
     /// A control for tests, which is not connected to an election's task.
     #[cfg(any(test, feature = "test-support"))]
     #[must_use]

@@ -35,6 +35,8 @@ struct InboxState {
     /// Whether the application runs campaigns with a timeout back to back. Only the steering crate reads this
     /// flag.
     repeats_campaigns: bool,
+    /// See [`super::CandidateControl::expect_release`].
+    expects_release: bool,
     is_closed: bool,
     task: Option<Waker>,
 }
@@ -55,6 +57,7 @@ impl Inbox {
             has_update: false,
             has_defer_update: false,
             repeats_campaigns: false,
+            expects_release: false,
             is_closed: false,
             task: None,
         })));
@@ -91,6 +94,14 @@ impl Inbox {
 
     pub(crate) fn set_repeats_campaigns(&self, repeats: bool) {
         self.state().repeats_campaigns = repeats;
+    }
+
+    pub(crate) fn expects_release(&self) -> bool {
+        self.state().expects_release
+    }
+
+    pub(crate) fn expect_release(&self) {
+        self.state().expects_release = true;
     }
 
     pub(crate) fn add_resignation(&self, resignation: Resignation) {

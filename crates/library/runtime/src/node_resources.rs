@@ -42,7 +42,7 @@ impl NodeResources {
     #[must_use]
     pub fn pending_release(&self, name: &str) -> Option<BoxFuture<()>> {
         let LastUse::Held(term, holder) = self.held_names.last_use(name)? else { return None };
-        let mut progress = (!holder.is_campaigning()).then(|| holder.progress())?;
+        let mut progress = holder.inbox().expects_release().then(|| holder.progress())?;
         Some(Box::pin(async move {
             // An error means that the holder's task has ended.
             let _ = progress.wait_for(|progress| progress.is_released(term)).await;

@@ -117,7 +117,8 @@ fn grant_waits_only_for_overdue_check() {
         let mut state = State::new(at(0));
         assert_eq!(state.plan_reservation(Acquisition), None);
         assert_eq!(send(&mut state, second, Acquisition).unwrap().needs_turn, !is_overdue);
-        let plan = ReservationPlan { awaits_check: true, delays_response: is_overdue };
+        let kind = if is_overdue { Acquisition } else { Renewal };
+        let plan = ReservationPlan { awaits_check: true, delays_response: is_overdue, kind };
         assert_eq!(state.plan_reservation(Acquisition), Some(plan));
         assert!(!delays(&state, Renewal));
     }
@@ -158,7 +159,7 @@ fn check_needs_no_turn_after_thirty_seconds_without_finding() {
 #[test]
 fn grant_waits_for_reservation_once_move_is_known() {
     let mut state = moved_at(&[4]);
-    let plan = ReservationPlan { awaits_check: false, delays_response: true };
+    let plan = ReservationPlan { awaits_check: false, delays_response: true, kind: Handover };
     assert_eq!(state.plan_reservation(Handover), Some(plan));
     send(&mut state, 8, Handover).unwrap();
     assert_eq!(state.plan_reservation(Handover), Some(plan));

@@ -108,7 +108,7 @@ impl Simulator {
             participant,
             CandidateSettings { policy: LeasePolicy::Lock, reads_pauses: false, ..self.settings() },
         );
-        let now = self.moment(participant);
+        let now = self.reading(participant);
         let Participant { candidate, known, .. } = &mut self.participants[participant];
         candidate.as_mut().unwrap().assume_lease_is_free(now, known);
         self.send_event(participant, Event::Wake);

@@ -195,7 +195,7 @@ impl VoterReport {
             (VoterCondition::Mismatch, _) => "no: configuration mismatch".to_owned(),
             (VoterCondition::Replica, _) => "no: is a replica".to_owned(),
             (VoterCondition::Duplicate, _) => "no: duplicate of another voter".to_owned(),
-            (VoterCondition::Silent, _) => "no: does not answer".to_owned(),
+            (VoterCondition::Silent, _) => "no: requests fail".to_owned(),
             (VoterCondition::Retired, _) => "no: retired".to_owned(),
         }
     }

@@ -37,7 +37,7 @@ async fn contending_holder(process: &Process) -> Voters {
     };
     let (next, ()) = tokio::join!(other.lock(NAME).take(), releasing);
     next.unwrap().release().await;
-    sleep(20 * MS).await;
+    sleep(100 * MS).await;
     voters
 }
 
@@ -56,7 +56,7 @@ fn try_skips_poll_for_new_and_reused_names() {
 fn try_polls_first_until_release_is_not_heard() {
     run_program_on_joined_voters(async |process| {
         let voters = contending_holder(&process).await;
-        assert_eq!(requests_of_try(&process.world, &voters, NAME).await, [4, 4, 1]);
+        assert_eq!(requests_of_try(&process.world, &voters, NAME).await, [4, 4, 3]);
         assert_eq!(requests_of_try(&process.world, &voters, NAME).await, [3, 3, 0]);
     });
 }
@@ -99,6 +99,19 @@ fn try_succeeds_right_after_lock_was_dropped() {
         for _ in 0..20 {
             drop(voters.lock(NAME).try_take().await.unwrap());
         }
+    });
+}
+
+#[test]
+fn try_does_not_wait_for_own_holder_that_has_overrun() {
+    run_program_on_joined_voters(async |process| {
+        let voters = previous_holder(&process).await;
+        let lock = voters.lock(NAME).hold_at_most(100 * MS).take().await.unwrap();
+        lock.lost().await;
+        sleep(10 * MS).await;
+        let began = time::now();
+        voters.lock(NAME).try_take().await.unwrap_err();
+        assert!(since(began) < 20 * MS, "{:?}", since(began));
     });
 }
 
