@@ -151,9 +151,10 @@ impl Simulation {
             pair.old.restart(rng, now_ns);
         }
 
-        // A voter that is down or dead stays so.
+        // A voter that is down, dead or a replica stays so. The end of a demotion would otherwise roll back its data.
         std::mem::swap(&mut pair.old, newest);
         std::mem::swap(&mut pair.old.down_until_ns, &mut newest.down_until_ns);
+        std::mem::swap(&mut pair.old.replica_until_ns, &mut newest.replica_until_ns);
         newest.has_seen_foreign_key |= pair.old.has_seen_foreign_key;
 
         let lag_ns = rng.log_uniform(ttl_ns / 100, 20 * ttl_ns);
