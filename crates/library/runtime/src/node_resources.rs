@@ -1,7 +1,8 @@
 //! The resources shared by all elections and locks of one key prefix.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use quorate_host::deadline_timer::DeadlineTimer;
 use quorate_redis::Notification;
 use tokio::sync::mpsc;
 
@@ -18,6 +19,8 @@ pub struct NodeResources {
     queues: Arc<LockQueues>,
     held_names: Arc<HeldNames>,
     shared_pollers: SharedPollers,
+    /// Keeps the runtime's system timer, which each of a series of short locks would otherwise create anew.
+    idle_timer: OnceLock<Option<DeadlineTimer>>,
 }
 
 impl NodeResources {
@@ -29,6 +32,7 @@ impl NodeResources {
             queues: Arc::new(LockQueues::new(voters)),
             held_names: Arc::default(),
             shared_pollers: SharedPollers::default(),
+            idle_timer: OnceLock::new(),
         }
     }
 
@@ -62,6 +66,8 @@ impl NodeResources {
         task.driver_handle.set_admission(&self.admission);
         task.shared_pollers = self.shared_pollers.clone();
         if task.settings.policy.queues_waiters() {
+            // The lock's own timer reports a failure.
+            self.idle_timer.get_or_init(|| DeadlineTimer::new().ok());
             let queue_client = uses_lock_queue
                 .then(|| Box::new(LockQueueClient::new(Arc::clone(&self.queues), releases.clone())));
             task.queueing =
