@@ -291,7 +291,7 @@ fn slow_answers_do_not_make_the_page_flap() {
         page.wait_for_text(shown);
         record_headlines(&mut page);
         throughout(Duration::from_millis(3 * answer_ms), || {
-            assert_eq!(page.evaluate("headlines"), json!([]))
+            assert_eq!(page.evaluate("headlines"), json!([]));
         });
     }
     link.delay(Duration::ZERO);
