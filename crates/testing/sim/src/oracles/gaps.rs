@@ -187,6 +187,11 @@ impl Gap<'_> {
         let waiters = || history.waiters(name, window);
         if self.overlaps_operator_window(window) {
             Some(Excuse::Operator)
+        } else if oracle == Oracle::Handover
+            && waiters().any(can_win)
+            && waiters().all(|wait| self.may_be_reserved(wait, window))
+        {
+            Some(Excuse::MovedAddress)
         } else if waiters().any(can_win) {
             if history.is_single_election() { None } else { self.excuse_by_peers(oracle, window) }
         } else {
@@ -194,6 +199,18 @@ impl Gap<'_> {
             let excuses = waiters().map(|wait| of_host(wait).unwrap_or(Excuse::StrandedGrant));
             excuses.max().or(Some(Excuse::NoCandidate))
         }
+    }
+
+    /// Whether the former holder at a single voter may have left a reservation on the waiter's server. That outlasts
+    /// the release by up to a TTL.
+    fn may_be_reserved(&self, wait: &Wait, window: &Span) -> bool {
+        let history = self.history;
+        let side = history.address_at(wait.host, 0, window.start);
+        self.former.is_some_and(|former| {
+            history.present_voters == (0..1)
+                && window.start < former.span.end + history.ttl
+                && history.side_of(former, 0) == Some(side.other())
+        })
     }
 
     /// In a set, a queue or a rollout, a process may leave the name to another one that has failed.

@@ -188,13 +188,11 @@ fn repeated_tries_alone_readmit_restarted_voter() {
             let voters = previous_holder(&process).await;
             restart_empty(&process.world, restarted);
             let began = time::now();
+            // No try is under way at an instant at which the process polls.
+            let mut ticks = tokio::time::interval(500 * MS);
             while since(began) < VOTER_JOIN_TIME {
+                ticks.tick().await;
                 requests_of_try(&process.world, &voters, NAME).await;
-                // No try is under way at an instant at which the process polls.
-                sleep(
-                    500 * MS - Duration::from_millis(u64::try_from(since(began).as_millis() % 500).unwrap()),
-                )
-                .await;
             }
 
             break_links(&process.world, links(None, 1), LinkFault::RequestsHeld, TTL);

@@ -131,6 +131,12 @@ fn clock_steps_at_minority_of_voters_keep_new_lease() {
 
 #[test]
 #[ignore = "tier 3"]
+fn unmoved_standby_waits_for_reservation_after_undone_move() {
+    simulate(&["run", "17994700000578", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
