@@ -427,7 +427,10 @@ async fn status_and_wait_do_not_count_partly_recovered_voter_as_recovered() {
             (&report["voter"][2]["state"], &report["voter"][2]["isBack"]),
             (&json!("member"), &json!(false))
         );
-        assert_contains_all(&fixture.status_text().0, &["no more may fail", "c: is not back yet", why]);
+        assert_contains_all(
+            &fixture.status_text().0,
+            &["no more may fail until all have joined", "c: is not back yet", why],
+        );
         assert_contains_all(&String::from_utf8(run(&["check"]).stdout).unwrap(), &["is not back yet"]);
         assert_eq!(wait(), Some(75));
     };

@@ -195,7 +195,9 @@ pub(super) fn voter_summary(report: &Report) -> String {
         .shared_node
         .as_ref()
         .map_or_else(String::new, |shared| format!(", but not the node {}", shared.node));
+    let is_joining = report.members.iter().any(|voter| !report.voter[voter].is_back);
     let margin = match report.margin.may_fail {
+        Some(0) if is_joining => "no more may fail until all have joined".to_owned(),
         Some(0) => "no more may fail".to_owned(),
         Some(count) => format!("{count} more may fail{exception}"),
         None if report.trust_servers == TrustServers::All && report.has_quorum() => {

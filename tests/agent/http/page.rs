@@ -99,7 +99,7 @@ fn page_shows_leader_and_voters_and_follows_handover() {
     page.wait_for_text("two (this one)\tleads");
     page.wait_for_text("two leads");
     assert!(page.text().contains("seen from two (leader)"), "{}", page.text());
-    page.wait_for_text("elected\tafter a handover");
+    page.wait_for_text("elected\tthe last leader released the lease");
     page.wait_for_text("quorum\ta majority responds");
 
     let loaded = page.evaluate(RESOURCES_SCRIPT);

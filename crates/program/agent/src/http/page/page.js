@@ -178,7 +178,7 @@ const showCandidates = ({ candidates = [], elections: set }, elections, describe
 
 // Plain words for an event with its reason, or for an event alone.
 const DETAILS = new Map(Object.entries({
-  'elected released': 'after a handover',
+  'elected released': 'the last leader released the lease',
   'elected expired': 'after the last lease expired',
   'elected vacant': 'nobody held the lease',
   'epoch-reset first': 'the voters had no data',
