@@ -21,8 +21,9 @@ refuse 'the host of a package registry: clients know theirs' \
 refuse 'left for later: do it, or file it' \
     '\b(tod[o]!|unimplemente[d]!|db[g]!)|\b(TO[D]O|FIXM[E]|XX[X])\b|#\[ignor[e]\]' '*.rs' '*.go' '*.sh' '*.toml' '*.md' Makefile .ci
 refuse 'a check that cannot fail' '\|\| *true\b' '*.sh' Makefile .ci
+# Examples in doc comments are the users' code.
 refuse 'the simulation would not control this: take it from quorate_host' \
-    'tokio::(task::)?spawn\(|getrandom::|RandomState::new' \
+    '^ *([^/ ].*)?(tokio::(task::)?spawn\(|getrandom::|RandomState::new)' \
     crates/library/{redis,runtime,steering,api}/src crates/program/{leases,admin}/src ':!*/tests/*'
 
 # `make` alone teaches; a target that it does not name is one that nobody finds.
