@@ -42,6 +42,8 @@ const SLOW_RESPONSE_TIMEOUT_DIVISOR: u32 = 4;
 /// The round-trip time below which a server counts as near. The value is about the time in which the server
 /// executes a batch of some tens of requests.
 const LOW_LATENCY_ROUND_TRIP: Duration = Duration::from_millis(1);
+/// The round-trip time from which a server counts as distant. It then has time for all commands in flight.
+const HIGH_LATENCY_ROUND_TRIP: Duration = Duration::from_millis(5);
 
 /// The script's response to a grant that arrives after its release.
 const RELEASED_GRANT_RESPONSE: &str = "refused\treleased";
@@ -101,8 +103,10 @@ impl VoterConnection {
         timeout: Duration,
     ) -> PendingReply {
         let queue = QueueHandle { connection: Arc::clone(self), lane: Lane::of(timeout) };
+        let is_distant = self.liveness.round_trip() >= HIGH_LATENCY_ROUND_TRIP;
         let (reply, starts_batch) = {
             let mut state = queue.lock();
+            state.is_distant = is_distant;
             if let Operation::Release { ballot } = scoped.request.operation
                 && state.in_flight > 0
             {

@@ -14,8 +14,8 @@ use crate::ScopedRequest;
 /// The maximum number of commands in flight per queue. That is enough for a single election, which has at
 /// most two polls and a renewal in flight.
 const MAX_CONCURRENT_REQUESTS: usize = 4;
-/// The maximum number of commands in flight while batches are full. The higher limit keeps a distant voter
-/// busy.
+/// The maximum number of commands in flight while batches are full, or the voter is distant. The higher limit
+/// keeps such a voter busy.
 const MAX_CONCURRENT_FULL_REQUESTS: usize = 16;
 /// The most requests in one command: the server is blocked while it answers them, for about a millisecond.
 const MAX_BATCH_SIZE: usize = 100;
@@ -51,6 +51,8 @@ pub(super) struct Queue {
     /// Whether the last command had several requests, and the round trip is short. If so, collecting requests
     /// until the next response arrives is cheaper than sending several small commands.
     pub(super) prefers_larger_batches: bool,
+    /// Whether a wait for the next response would cost more than sending another command.
+    pub(super) is_distant: bool,
     /// Ballots whose release was requested while commands were in flight: the latest, and those before them.
     released_ballots: [HashSet<Ballot>; 2],
 }
@@ -146,7 +148,7 @@ impl Queue {
 
     /// Whether another command may be sent now.
     pub(super) fn may_send_command(&self) -> bool {
-        let max = if self.len() >= MAX_BATCH_SIZE && !self.is_slow {
+        let max = if (self.is_distant || self.len() >= MAX_BATCH_SIZE) && !self.is_slow {
             MAX_CONCURRENT_FULL_REQUESTS
         } else if self.prefers_larger_batches && self.len() < MAX_BATCH_SIZE {
             1
