@@ -72,20 +72,53 @@ fn reused_lock_ends_up_on_all_voters() {
     });
 }
 
-/// Terms are milliseconds, so the name's term runs ahead of the clock.
+/// Terms are milliseconds, so that of a busy name runs ahead of the clock.
 #[test]
-fn lock_that_is_taken_twice_in_millisecond_needs_no_poll() {
+fn reused_lock_needs_no_poll_if_its_term_is_ahead_of_clock() {
+    run_program_on_joined_voters(async |process| {
+        let voters = previous_holder(&process).await;
+        let lock = voters.lock(NAME).take().await.unwrap();
+        let ahead = (lock.term() + 200).to_string();
+        lock.release().await;
+        for voter in 0..3 {
+            process.world.redis(voter, &["HSET", "quorate:memory", ":floor", &ahead, ":highest", &ahead]);
+        }
+        requests_of_try(&process.world, &voters, NAME).await;
+        assert_eq!(requests_of_try(&process.world, &voters, NAME).await, [3, 3, 0]);
+    });
+}
+
+#[test]
+fn try_only_polls_after_it_has_seen_another_holder() {
+    run_program_on_joined_voters(async |process| {
+        let voters = previous_holder(&process).await;
+        let _held = connect(&process).lock(NAME).take().await.unwrap();
+        voters.lock(NAME).try_take().await.unwrap_err();
+        sleep(5 * MS).await;
+        tokio::select! {
+            biased;
+            _ = process.world.network.next_request(Links::ALL, "grant") => panic!("it has asked for a grant"),
+            refused = voters.lock(NAME).try_take() => drop(refused.unwrap_err()),
+        }
+    });
+}
+
+#[test]
+fn concurrent_locks_at_distant_voter_do_not_wait_for_each_other() {
     run_with_voters(1, async |world| {
+        world.network.set_one_way_ms(15);
         let_voters_join(world).await;
-        world.network.set_one_way_ms(0);
         result_of(world, 0, async |process| {
             let voters = connect(&process);
             voters.lock(NAME).take().await.unwrap().release().await;
-            let before = process.world.script_calls(0);
-            for _ in 0..20 {
-                voters.lock(NAME).take().await.unwrap().release().await;
-            }
-            assert!(process.world.script_calls(0) - before <= 2 * 20 + 3, "with a check of the address");
+            let time_to_take = async |task: u32| {
+                sleep(task * MS).await;
+                let began = time::now();
+                let _lock = voters.lock(format!("task-{task}")).take().await.unwrap();
+                since(began)
+            };
+            let longest = join_all((0..8).map(time_to_take)).await.into_iter().max().unwrap();
+            assert!(longest < 40 * MS, "a round trip takes 30 ms: {longest:?}");
         })
         .await;
     });
@@ -96,9 +129,16 @@ fn lock_that_is_taken_twice_in_millisecond_needs_no_poll() {
 fn try_succeeds_right_after_lock_was_dropped() {
     run_program_on_joined_voters(async |process| {
         let voters = previous_holder(&process).await;
-        for _ in 0..20 {
+        for _ in 0..5 {
             drop(voters.lock(NAME).try_take().await.unwrap());
         }
+        let before = process.world.script_calls(0);
+        drop(voters.lock(NAME).try_take().await.unwrap());
+        assert_eq!(
+            process.world.script_calls(0) - before,
+            3,
+            "the release, a grant and a confirm, but no poll"
+        );
     });
 }
 
@@ -199,6 +239,21 @@ fn repeated_tries_alone_readmit_restarted_voter() {
             voters.lock(NAME).try_take().await.unwrap().release().await;
         });
     }
+}
+
+/// The connection stays open, and the last voter is not needed for a quorum.
+#[test]
+fn few_short_locks_give_floor_to_flushed_last_voter() {
+    run_program_on_joined_voters(async |process| {
+        let voters = previous_holder(&process).await;
+        process.world.redis(2, &["FLUSHALL"]);
+        for _ in 0..4 {
+            sleep(2 * SECOND).await;
+            voters.lock(NAME).try_take().await.unwrap().release().await;
+        }
+        sleep(100 * MS).await;
+        assert!(!process.world.redis(2, &["HMGET", "quorate:memory", ":floor"]).contains('_'));
+    });
 }
 
 #[test]
