@@ -66,6 +66,8 @@ fn halt_policy_blocks_election_after_total_data_loss() {
     eventually("a first start is not a reset, and both know it", || {
         one.sees_leader("two") || two.sees_leader("one")
     });
+    // Only voters that have had the lease end it by losing their data.
+    eventually("the leader holds all voters", || one.holds(3) || two.holds(3));
     let sampler = LeaderSampler::watch(&[&one, &two]);
 
     // All gone before the first is back, or a leader that remembers might take it back.
