@@ -76,14 +76,30 @@ impl GrantTracker {
         }
         let Some(instance) = voter.instance() else { return };
         let before = self.instances.insert((route.voter, route.side), instance.clone());
-        if before.is_some_and(|before| before != instance)
-            && arrived.is_some_and(|at| time::now() < at + history.ttl)
-        {
+        if before.is_none_or(|before| before == instance) {
+            return;
+        }
+        if arrived.is_some_and(|at| time::now() < at + history.ttl) {
             history.follower_resets.push(FollowerReset {
                 at: time::now(),
                 voter: route.voter,
                 side: route.side,
             });
+        }
+        self.record_lost_renewals(history, route, voter);
+    }
+
+    /// One command may renew a lease, and then begin a new memory. Only the lease key shows that renewal.
+    fn record_lost_renewals(&self, history: &mut History, route: Route, voter: &Voter) {
+        let now = time::now();
+        for name in self.names.iter().filter(|name| voter.record(name).is_none()) {
+            let is_renewed = voter.lease_key(name).is_some_and(|(ballot, left)| {
+                left == history.ttl
+                    && self.owners.get(&ballot).is_some_and(|owner| owner.process == route.process)
+            });
+            if is_renewed {
+                history.grants.push(Grant { span: now..now, ..new_grant(name, route, route) });
+            }
         }
     }
 
@@ -115,16 +131,7 @@ impl GrantTracker {
 
         for record in held {
             let owner = *self.owners.entry(record.ballot.clone()).or_insert(route);
-            grants.push(Grant {
-                name: record.name.clone(),
-                voter: route.voter,
-                side: route.side,
-                process: owner.process,
-                host: owner.host,
-                span: time::now()..NEVER,
-                renewals: vec![time::now()],
-                is_released: false,
-            });
+            grants.push(new_grant(&record.name, route, owner));
             self.open.insert(grants.len() - 1, record);
         }
     }
@@ -138,5 +145,19 @@ impl GrantTracker {
             }
             grant.voter != voter
         });
+    }
+}
+
+/// A grant that begins now, on the server of `route`.
+fn new_grant(name: &str, route: Route, owner: Route) -> Grant {
+    Grant {
+        name: name.to_owned(),
+        voter: route.voter,
+        side: route.side,
+        process: owner.process,
+        host: owner.host,
+        span: time::now()..NEVER,
+        renewals: vec![time::now()],
+        is_released: false,
     }
 }

@@ -96,6 +96,15 @@ impl Voter {
         self.server.lock().unwrap().keyspace.field(b"quorate:memory", format!("={name}").as_bytes()).cloned()
     }
 
+    /// The ballot in the name's lease key, and the time that the key had left at the last command.
+    pub(crate) fn lease_key(&self, name: &str) -> Option<(String, Duration)> {
+        let server = self.server.lock().unwrap();
+        let (value, left_ms) =
+            server.keyspace.expiring_text(format!("quorate:{{{name}}}:lease").as_bytes())?;
+        let digits = str::from_utf8(value).ok()?.strip_prefix("quorate2:")?;
+        Some((format!("quorate:{digits}"), Duration::from_millis(left_ms.try_into().ok()?)))
+    }
+
     /// What tells this memory from an earlier or a later one.
     pub(crate) fn instance(&self) -> Option<Bytes> {
         self.server.lock().unwrap().keyspace.field(b"quorate:memory", b":instance").cloned()

@@ -44,6 +44,12 @@ impl Keyspace {
         hash.get(field)
     }
 
+    /// The text of a key that expires, and the ms that it had left at the last command.
+    pub(super) fn expiring_text(&self, key: &[u8]) -> Option<(&Bytes, i64)> {
+        let Entry { value: Value::Text(text), expires_ms } = self.entries.get(key)? else { return None };
+        Some((text, (*expires_ms)? - self.now_ms))
+    }
+
     /// Panics at a command that it does not know.
     pub(super) fn run(&mut self, name: &str, arguments: &[Bytes]) -> Outcome {
         Ok(match (name, arguments) {

@@ -137,6 +137,12 @@ fn unmoved_standby_waits_for_reservation_after_undone_move() {
 
 #[test]
 #[ignore = "tier 3"]
+fn renewal_counts_if_its_own_command_begins_new_memory() {
+    simulate(&["run", "17994900000012", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
