@@ -6,6 +6,7 @@
 //! records. The exceptions are a crashed leader whose record a voter has cleaned up, and one whose lease the
 //! next process of its container has released.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -55,8 +56,8 @@ struct PreviousLeader {
     ttl: Duration,
     /// When a quorum of voters had last shown a renewal.
     last_quorum_renewal: Moment,
-    /// The voters that have shown a renewal since `last_quorum_renewal`.
-    renewed_voters: VoterSet,
+    /// The latest renewal that each voter has shown.
+    renewals: BTreeMap<VoterIndex, Moment>,
     last_seen_alive: Moment,
     /// Whether the leader was known to be running at `last_seen_alive`. If false, only its record was seen,
     /// which a crashed leader may have left behind.
@@ -79,7 +80,7 @@ impl PreviousLeader {
             after_expiry: None,
             ttl,
             last_quorum_renewal: last_seen_alive,
-            renewed_voters: VoterSet::default(),
+            renewals: BTreeMap::new(),
             last_seen_alive,
             was_seen_alive: false,
             records: BTreeMap::new(),
@@ -95,7 +96,6 @@ impl PreviousLeader {
         let LeadershipEnd::Lapsed { renewed_since } = &mut self.end else { return };
         if renewed_since.contains(voter) {
             self.end = LeadershipEnd::open();
-            self.renewed_voters = VoterSet::EMPTY;
         } else {
             renewed_since.insert(voter);
         }
@@ -284,11 +284,12 @@ impl Predecessor {
         } else if renewed && !record.released {
             let renewed_at = poll.renewed_at(seen.ttl, previous_response);
             (seen.last_seen_alive, seen.was_seen_alive) = (seen.last_seen_alive.latest(renewed_at), true);
-            seen.renewed_voters.insert(voter);
-            if self.voters.list().is_quorum(seen.renewed_voters) {
-                seen.last_quorum_renewal = seen.last_quorum_renewal.latest(renewed_at);
-                seen.renewed_voters = VoterSet::default();
-            }
+            seen.renewals.insert(voter, renewed_at);
+            let at_quorum = self.voters.list().value_completing_quorum_by_key(
+                seen.renewals.iter().map(|(&voter, &at)| (voter, at)),
+                |at| Reverse(at.boot_ns()),
+            );
+            seen.last_quorum_renewal = seen.last_quorum_renewal.latest(at_quorum.unwrap_or_default());
             // The leader still renews, so the notification was not about its release.
             self.notified = None;
             (seen.is_record_cleaned_up, seen.is_silence_logged) = (false, false);
@@ -459,6 +460,15 @@ mod tests {
         unchanged.set_term(7);
         observe_other_leader(&mut unchanged, 2, 11, false, false);
         [expired, unchanged]
+    }
+
+    #[test]
+    fn late_renewal_at_one_voter_does_not_hide_crash() {
+        let mut predecessor = predecessor();
+        (0..3).for_each(|voter| observe_other_leader(&mut predecessor, voter, 1, false, true));
+        predecessor.set_term(7);
+        observe_other_leader(&mut predecessor, 0, 9, false, true);
+        assert_eq!(predecessor.succession(at(12)), Succession::Expired(7));
     }
 
     #[test]

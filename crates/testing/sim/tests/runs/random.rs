@@ -143,6 +143,12 @@ fn renewal_counts_if_its_own_command_begins_new_memory() {
 
 #[test]
 #[ignore = "tier 3"]
+fn crash_counts_as_churn_despite_delayed_renewal() {
+    simulate(&["run", "17994900000614", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
