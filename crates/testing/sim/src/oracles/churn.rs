@@ -232,7 +232,9 @@ impl<'a> TenureEnd<'a> {
             // A trial whose work does not get ready has failed.
             Cause::Planned if self.tenure.revision.is_some() => self.tenure.ready_at.is_none(),
             Cause::Restart | Cause::Planned => {
-                is_stop(self) && (stops() > MAX_RESTARTS || is_loop_of_election())
+                is_stop(self)
+                    && self.excuse_for_no_record(history).is_none()
+                    && (stops() > MAX_RESTARTS || is_loop_of_election())
             }
         }
     }

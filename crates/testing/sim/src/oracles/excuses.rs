@@ -21,7 +21,7 @@ pub enum Excuse {
     StrandedGrant,
     /// The holder has lost a voter before its first renewal, and the others had a rival's term.
     NoSpareYet,
-    /// No process has wanted the name, or a switchover had no leader or no target.
+    /// No standby of the highest priority has waited, or a switchover had no leader or no target.
     NoCandidate,
     /// A pause or a switchover overrides the rule.
     Operator,

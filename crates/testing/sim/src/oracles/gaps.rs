@@ -98,8 +98,12 @@ impl Gap<'_> {
         for (oracle, limit) in self.limits() {
             let mut start = None;
             for at in steps(span.start.max(joined)..span.end, history.ttl / 100) {
-                let excuse =
-                    start.map_or_else(|| self.excuse(oracle, &(at..span.end.min(at + limit))), |_| None);
+                let window = at..span.end.min(at + limit);
+                // Most names of a set or of jobs are not wanted most of the time, which would swamp the count.
+                if start.is_none() && history.waiters(name, &window).next().is_none() {
+                    continue;
+                }
+                let excuse = start.map_or_else(|| self.excuse(oracle, &window), |_| None);
                 start = start.or(excuse.is_none().then_some(at));
                 verdict.is_excused(oracle, excuse.or(wider_limit));
             }
@@ -196,8 +200,7 @@ impl Gap<'_> {
             if history.is_single_election() { None } else { self.excuse_by_peers(oracle, window) }
         } else {
             let of_host = |wait: &Wait| Health::of_host(history, wait.host).excuse(window);
-            let excuses = waiters().map(|wait| of_host(wait).unwrap_or(Excuse::StrandedGrant));
-            excuses.max().or(Some(Excuse::NoCandidate))
+            waiters().map(|wait| of_host(wait).unwrap_or(Excuse::StrandedGrant)).max()
         }
     }
 

@@ -152,19 +152,21 @@ pub(super) fn may_miss_pause(history: &History, pause: &Pause, tenure: &Tenure) 
 }
 
 /// Whether a majority has formed around each server of one of several voters. One of the two holders has to lose.
-pub(super) fn shares_voters_with_rival(history: &History, tenure: &Tenure) -> bool {
-    history.present_voters.len() > 1 && has_rival(history, tenure)
+pub(super) fn shares_voters_with_rival(history: &History, tenure: &Tenure, at: Duration) -> bool {
+    history.present_voters.len() > 1 && has_rival(history, tenure, at)
 }
 
 /// With `trustServers: all`, a rival's reservation replaces the lease key, and so ends the lease at once.
-pub(super) fn may_be_evicted_by_rival(history: &History, tenure: &Tenure) -> bool {
-    history.trust == TrustServers::All && has_rival(history, tenure)
+pub(super) fn may_be_evicted_by_rival(history: &History, tenure: &Tenure, at: Duration) -> bool {
+    history.trust == TrustServers::All && has_rival(history, tenure, at)
 }
 
-fn has_rival(history: &History, tenure: &Tenure) -> bool {
+/// A rival takes voters before its work begins, and the holder may notice that only after the rival has gone.
+fn has_rival(history: &History, tenure: &Tenure, at: Duration) -> bool {
+    let around = at.saturating_sub(history.ttl)..at + history.ttl;
     let is_rival = |other: &Tenure| {
-        overlap(&history.while_alive(other.process, &other.span), &tenure.span)
-            && may_be_split(history, tenure, other)
+        let held = history.while_alive(other.process, &other.span);
+        overlap(&held, &tenure.span) && overlap(&held, &around) && may_be_split(history, tenure, other)
     };
     history.tenures_of(&tenure.name).any(is_rival)
 }

@@ -26,14 +26,13 @@ pub(super) fn leases_are_kept(history: &History, verdict: &mut Verdict) {
     for tenure in &history.tenures {
         let held =
             history.while_alive(tenure.process, &(tenure.span.start..tenure.stopping_at.min(history.ended)));
-        if !verdict.is_excused(Oracle::LeaseKept, excuse_for_loss(history, tenure, held.end)) {
-            let is_bystander = history.has_moved_by(held.end)
-                && !Health::of_host(history, tenure.host)
-                    .faults()
-                    .any(|(span, fault)| matches!(fault, Fault::AddressMove(_)) && span.start <= held.end);
-            let oracle = if is_bystander { Oracle::Unmoved } else { Oracle::LeaseKept };
-            verdict.check(oracle, tenure.loss.is_none(), || format!("{tenure:?}"));
-        }
+        let is_bystander = history.has_moved_by(held.end)
+            && !Health::of_host(history, tenure.host)
+                .faults()
+                .any(|(span, fault)| matches!(fault, Fault::AddressMove(_)) && span.start <= held.end);
+        let oracle = if is_bystander { Oracle::Unmoved } else { Oracle::LeaseKept };
+        let excuse = excuse_for_loss(history, tenure, held.end);
+        verdict.judge(oracle, excuse, tenure.loss.is_none(), || format!("{tenure:?}"));
         // The lease could have been lost at any earlier time, too.
         for at in steps(held, history.ttl / 5).skip(1) {
             verdict.is_excused(Oracle::LeaseKept, excuse_for_loss(history, tenure, at));
@@ -73,7 +72,7 @@ fn excuse_for_loss(history: &History, tenure: &Tenure, at: Duration) -> Option<E
     fault.or_else(|| {
         first_excuse! {
             TakenForBackup if may_look_restored(history, tenure, at),
-            TwoLeaders if shares_voters_with_rival(history, tenure),
+            TwoLeaders if shares_voters_with_rival(history, tenure, at),
         }
     })
 }
@@ -103,18 +102,21 @@ pub(super) fn releases(history: &History, verdict: &mut Verdict) {
         let held = history.while_alive(grant.process, &(grant.span.start..grant.span.end.min(history.ended)));
         let own = history.tenures_of(&grant.name).filter(|tenure| tenure.process == grant.process);
         let used = own.filter(|tenure| tenure.span.start < held.end).map(|tenure| tenure.span.end).max();
+        let unused = used.unwrap_or_default().max(held.start)..held.end;
+        if unused.is_empty() {
+            continue;
+        }
         let owner = Health::of_host(history, grant.host);
         // Without a healthy majority the voter timeout has backed off, so the attempt itself may take almost
         // a ttl.
         let is_slow = !owner.is_healthy(&(held.start.saturating_sub(limit)..held.start));
         let attempted = if is_slow { held.start + history.ttl * 3 / 4 } else { held.start };
-        let unused = used.unwrap_or_default().max(attempted)..held.end;
-        let mut starts = steps(unused, history.ttl / 100).peekable();
+        let mut starts = steps(unused.start.max(attempted)..unused.end, history.ttl / 100).peekable();
         let excuse = |start: Duration| {
             owner.excuse_unless(|health| health.reaches(grant.voter, &(start..held.end.min(start + limit))))
         };
-        let Some(&first) = starts.peek() else { continue };
-        verdict.is_excused(Oracle::Release, excuse(first).or(first_excuse! { Fault if is_slow }));
+        let at_first = starts.peek().copied().and_then(excuse);
+        verdict.is_excused(Oracle::Release, at_first.or(first_excuse! { Fault if is_slow }));
         if let Some(start) = starts.find(|&start| excuse(start).is_none()) {
             verdict.check(Oracle::Release, held.end <= start + limit, || {
                 format!("in reach from {start:?}: {grant:?}")

@@ -61,9 +61,11 @@ pub(super) fn releases(history: &History, verdict: &mut Verdict) {
 fn check_good(history: &History, release: &Release, limit: Duration, verdict: &mut Verdict) {
     let due = release.span.start + limit;
     let span = release.span.start..release.completed.unwrap_or(due).min(due);
-    if span.end <= release.span.end.min(history.ended) {
+    // `outcome` judges a release whose limit lies beyond the run.
+    if span.end <= history.ended {
+        let excuse = first_excuse! { MixedReleases if release.span.end < span.end };
         let is_kept = !release.was_retried && release.completed.is_some_and(|at| at <= due);
-        verdict.judge(Oracle::Rollout, disturbance(history, &span), is_kept, || {
+        verdict.judge(Oracle::Rollout, excuse.or_else(|| disturbance(history, &span)), is_kept, || {
             format!("not complete by {due:?}: {release:?}")
         });
     }

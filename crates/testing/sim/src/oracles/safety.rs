@@ -76,7 +76,7 @@ pub(super) fn validity(history: &History, verdict: &mut Verdict) {
             Oracle::Validity,
             first_excuse! {
                 Stall if promise.notice == Notice::Lapsed && health.has_stall(&grace),
-                TwoLeaders if may_be_evicted_by_rival(history, tenure),
+                TwoLeaders if may_be_evicted_by_rival(history, tenure, at),
             },
             is_granted_by_majority(history, &tenure.name, tenure.process, &needed),
             || format!("the voters have not granted {needed:?} ({:?}) to {tenure:?}", promise.notice),

@@ -12,7 +12,7 @@ use super::*;
 type Bug = (&'static str, &'static str);
 
 const HOST_1_IS_REFUSED: Bug = ("elseif key == 'foreign' or", "elseif string.find(who, 'host%-1') or");
-const RENEWS_NOTHING: Bug =
+pub const RENEWS_NOTHING: Bug =
     ("renew(request, record, key, ballot, ttl)\n  return 'confirmed", "return 'confirmed");
 const RELEASES_NOTHING: Bug =
     ("local is_held = record.holder == ballot and not record.released", "local is_held = false");

@@ -3,10 +3,11 @@
 use quorate_sim::oracles::Oracle;
 
 use super::*;
-use crate::planted::assert_fails_only_with_bug;
+use crate::planted::{RENEWS_NOTHING, assert_fails_only_with_bug};
 
 /// The next check, and the renewal that finds the lease lost.
 const CATCH_UP_TIME: Duration = Duration::from_secs(7);
+const REFUSES_RENEWALS: (&str, &str) = ("if record.holder ~= ballot or record.released then", "if true then");
 
 fn assert_overlap_within(history: &History, limit: Duration) {
     let overlap = longest_overlap(history);
@@ -70,6 +71,37 @@ fn holder_on_former_server_does_not_survive_its_restart() {
     assert_eq!(losses, [true, false]);
 }
 
+/// The planted bug begins three TTLs after the rival on the former servers has stopped.
+#[test]
+fn oracles_check_holder_again_after_overlap() {
+    let rows = [
+        (Oracle::LeaseKept, TrustServers::None, REFUSES_RENEWALS),
+        (Oracle::Validity, TrustServers::All, RENEWS_NOTHING),
+    ];
+    for (oracle, trust, (text, replacement)) in rows {
+        assert_fails_only_with_bug(oracle, |has_bug| {
+            run_with_voters(3, async |world| {
+                world.trust_servers(trust);
+                leader_and_standbys(world, 0).await;
+                for voter in 0..3 {
+                    Fault::AddressMove(links(None, voter)).inject(world, NEVER);
+                }
+                candidate(world, 1);
+                while workers(world) < 2 {
+                    sleep(100 * MS).await;
+                }
+                Fault::Shutdown(0).inject(world, NEVER);
+                sleep(3 * TTL).await;
+                if has_bug {
+                    world.plant_bug(text, replacement);
+                    (0..3).for_each(|voter| Fault::ScriptFlush(voter).inject(world, MS));
+                }
+                sleep(TTL).await;
+            })
+        });
+    }
+}
+
 /// The planted bug refuses a renewal three TTLs after the holder has followed.
 #[test]
 fn oracle_detects_loss_long_after_following_to_trusted_copy() {
@@ -86,7 +118,7 @@ fn oracle_detects_loss_long_after_following_to_trusted_copy() {
             }
             sleep(3 * TTL).await;
             if has_bug {
-                world.plant_bug("if record.holder ~= ballot or record.released then", "if true then");
+                world.plant_bug(REFUSES_RENEWALS.0, REFUSES_RENEWALS.1);
                 Fault::ScriptFlush(0).inject(world, MS);
             }
             sleep(TTL).await;
