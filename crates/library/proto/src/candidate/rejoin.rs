@@ -115,10 +115,10 @@ pub(super) fn schedule_wakeups(voters: &Voters, wake: &mut Wake) {
 pub(super) fn poll_for_floor(
     voters: &mut Voters,
     voter: VoterIndex,
-    is_new_data_instance: bool,
+    is_first_observation: bool,
     now: Moment,
 ) {
-    if is_new_data_instance {
+    if is_first_observation {
         let after = now.plus(Duration::from_nanos(1));
         voters.iter_mut().for_each(|tracked| tracked.polls.schedule(after));
     } else if voters.settings().policy.shortens_wait_before_epoch_reset()

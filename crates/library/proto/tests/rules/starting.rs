@@ -108,7 +108,9 @@ impl Simulator {
             participant,
             CandidateSettings { policy: LeasePolicy::Lock, reads_pauses: false, ..self.settings() },
         );
-        let now = self.reading(participant);
+        let mut now = self.reading(participant);
+        // The runtime reads the clock again for the first event.
+        now.at = now.at.minus(Duration::from_nanos(1));
         let Participant { candidate, known, .. } = &mut self.participants[participant];
         candidate.as_mut().unwrap().assume_lease_is_free(now, known);
         self.send_event(participant, Event::Wake);

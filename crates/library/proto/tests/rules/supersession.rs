@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_proto::{Cooldown, Mutation, Operation, PollOptions, Sighting};
+use quorate_proto::{Cooldown, Event, Mutation, Operation, PollOptions, Sighting};
 
 use super::simulator::{ELECTION, Link, ONE_WAY_DELAY, Simulator, TTL};
 
@@ -92,6 +92,47 @@ fn leader_adopts_new_server_only_after_other_voters_know_of_it() {
     assert_eq!(sim.voters[spare].held(), 0);
     sim.set_links(0, [1], Link::Up);
     sim.advance_until(TTL / 5, |sim| sim.voters[spare].held() > 0);
+}
+
+/// The lock's first polls are later than its process's knowledge of the new server, but carry no sighting.
+#[test]
+fn lock_gives_floor_to_known_server_only_after_other_voters_know_of_it() {
+    let mut sim = with_free_lease(3);
+    sim.restart_empty(0);
+    sim.send_directly(0, Operation::observe(Some(1)));
+    sim.warm_voter_cache(NEW_SIDE);
+    sim.start_with_cached_voters(NEW_SIDE);
+    sim.advance(ONE_WAY_DELAY);
+    sim.set_links(NEW_SIDE, [1, 2], Link::NoObserve);
+    sim.advance(BRIEFLY);
+    assert!(!sim.observe(0).memory.has_floor);
+
+    // Its second round of polls follows at once.
+    sim.crash(NEW_SIDE);
+    sim.set_links(NEW_SIDE, [1, 2], Link::Up);
+    sim.start_with_cached_voters(NEW_SIDE);
+    sim.advance(BRIEFLY);
+    assert!(sim.observe(0).memory.has_floor);
+    assert!([1, 2].into_iter().all(|voter| sim.observe(voter).memory.sighting.is_some()));
+}
+
+#[test]
+fn polls_before_response_of_new_server_is_handled_give_no_floor() {
+    let mut sim = with_free_lease(3);
+    sim.restart_empty(0);
+    sim.set_links(NEW_SIDE, [0], Link::ResponsesHeld);
+    sim.start(NEW_SIDE);
+    sim.advance(BRIEFLY);
+    let (id, response) = sim.participants[NEW_SIDE].held.remove(0);
+    let received = sim.moment(NEW_SIDE);
+    sim.advance(ONE_WAY_DELAY);
+    sim.force_poll(NEW_SIDE, 1);
+    sim.force_poll(NEW_SIDE, 2);
+    sim.set_links(NEW_SIDE, [0], Link::Up);
+    sim.set_links(NEW_SIDE, [1, 2], Link::NoObserve);
+    sim.send_event(NEW_SIDE, Event::Response { id, received, response });
+    sim.advance(BRIEFLY);
+    assert!(!sim.observe(0).memory.has_floor);
 }
 
 #[test]

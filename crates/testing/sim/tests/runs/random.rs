@@ -149,6 +149,12 @@ fn crash_counts_as_churn_despite_delayed_renewal() {
 
 #[test]
 #[ignore = "tier 3"]
+fn lock_reports_new_server_that_its_process_already_knows() {
+    simulate(&["run", "17994986040308", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }

@@ -149,6 +149,11 @@ impl VoterTracker {
         self.incarnation.is_none_or(|incarnation| incarnation.instance != observed.memory.instance)
     }
 
+    /// Whether this candidate has no earlier observation of this data. It may have inherited the data's age.
+    pub fn is_first_observation(&self, observed: &Observation) -> bool {
+        self.observation().is_none_or(|known| known.memory.instance != observed.memory.instance)
+    }
+
     /// Begins a round of polls. Unanswered polls that were sent at or before `overdue` count as failed.
     pub fn begin_round(&mut self, overdue: Moment) {
         if self.polls.begin_round(overdue) {
@@ -187,10 +192,14 @@ impl VoterTracker {
         }
 
         self.polls.record_reachable(received.leader_elapsed(sent));
-        self.incarnation = Some(Incarnation::seen(self.incarnation, observed, received));
+        let mut incarnation = Incarnation::seen(self.incarnation, observed, received);
         if observed.memory.has_floor {
             self.polls.record_available();
+        } else if self.is_first_observation(observed) {
+            // Only the polls from now on carry the sighting of this data, so no earlier one may give it a floor.
+            incarnation.since = now;
         }
+        self.incarnation = Some(incarnation);
         self.clock.record(&ClockReading { time_us: observed.time_us, sent, received });
 
         let RecordVersion { instance, version, .. } = observed.seen;
