@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use super::list_change;
 use super::voters::{Incarnation, VoterTracker, Voters};
+use super::{list_change, supersession};
 use crate::event::{ResetPolicy, VoterIndex};
 use crate::list_version::{ListStage, ListVersion};
 use crate::planted::Bug;
@@ -81,7 +81,7 @@ pub(super) fn time_until_forced_reset(voters: &Voters, voter: VoterIndex, now: M
 }
 
 /// Computes a term floor for `voter` from the other voters. Returns `None` until a quorum of other voters
-/// with a floor has responded after the loss of data was seen.
+/// with a floor has responded after the loss of data was seen, and has been told of the new data.
 pub(super) fn floor_from_other_voters(
     voters: &Voters,
     voter: VoterIndex,
@@ -89,10 +89,12 @@ pub(super) fn floor_from_other_voters(
 ) -> Option<JoinParameters> {
     let Incarnation { since, .. } = instance_needing_floor(voters, voter)?;
     let planted = voters.planted();
+    let informed = supersession::informed_voters(voters);
     let terms = voters.indices().filter(|&other| other != voter).filter_map(|other| {
         let member = &voters[other];
         let observed = member.observation()?;
-        let is_read_after = member.polls.has_response_after(since) || planted.has(Bug::EarlyReseedReads);
+        let is_read_after = member.polls.has_response_after(since) && informed.contains(other)
+            || planted.has(Bug::EarlyReseedReads);
         let counts = observed.memory.has_floor && member.same_server().is_none();
         let highest =
             if planted.has(Bug::FloorOfOneElection) { observed.term } else { observed.memory.highest };

@@ -212,5 +212,7 @@ pub(super) fn poll(cx: &mut Context<'_>, role: Role, voter: VoterIndex) {
     // TTL.
     let watches_holder = options.unchanged.is_some() && !inert::has_mismatched_voter(cx.voters);
     let proposal = (!cx.is_inert() || watches_holder).then_some(proposal);
+    let reporting_since = &mut cx.voters[voter].reporting_since;
+    *reporting_since = proposal.map(|_| reporting_since.unwrap_or(now));
     cx.send_request(voter, RequestKind::Observe, Operation::Observe { proposal, options });
 }

@@ -19,10 +19,12 @@ pub(super) fn sighting_to_store(voters: &Voters, polled: VoterIndex) -> Option<S
         .max_by_key(|sighting| sighting.began_us)
 }
 
-/// The voters that have responded to a poll which carried the sighting of this voter's data.
-pub(super) fn informed_voters(voters: &Voters, voter: VoterIndex) -> VoterSet {
-    let seen = voters[voter].incarnation().map(|incarnation| incarnation.since);
-    voters.matching(|tracked| seen.is_some_and(|seen| tracked.polls.has_response_after(seen)))
+/// The voters that have responded to a poll which could store the sighting. Being later than the new data is not
+/// enough: the poll may have been read-only, or sent before this candidate had handled its own observation.
+pub(super) fn informed_voters(voters: &Voters) -> VoterSet {
+    voters.matching(|tracked| {
+        tracked.reporting_since.is_some_and(|since| tracked.polls.has_response_since(since))
+    })
 }
 
 /// The voters that polls show to be superseded: another voter knows of newer data than this candidate sees there.

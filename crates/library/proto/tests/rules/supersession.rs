@@ -36,6 +36,11 @@ fn store_false_sighting(sim: &mut Simulator) {
     }
 }
 
+fn assert_first_voter_is_sighted(sim: &mut Simulator) {
+    let sighting = Sighting { voter: 0, began_us: sim.observe(0).memory.instance.time_us };
+    assert_eq!([1, 2].map(|voter| sim.observe(voter).memory.sighting), [Some(sighting); 2]);
+}
+
 /// The voters at which the participant has verified or renewed its lease since this time.
 fn confirmed_voters(sim: &Simulator, participant: usize, since: Duration) -> Vec<usize> {
     let confirms = |voter| {
@@ -113,7 +118,7 @@ fn lock_gives_floor_to_known_server_only_after_other_voters_know_of_it() {
     sim.start_with_cached_voters(NEW_SIDE);
     sim.advance(BRIEFLY);
     assert!(sim.observe(0).memory.has_floor);
-    assert!([1, 2].into_iter().all(|voter| sim.observe(voter).memory.sighting.is_some()));
+    assert_first_voter_is_sighted(&mut sim);
 }
 
 #[test]
@@ -133,6 +138,26 @@ fn polls_before_response_of_new_server_is_handled_give_no_floor() {
     sim.send_event(NEW_SIDE, Event::Response { id, received, response });
     sim.advance(BRIEFLY);
     assert!(!sim.observe(0).memory.has_floor);
+}
+
+/// A candidate only reads while the holder's TTL is incompatible with its own.
+#[test]
+fn read_only_polls_give_no_floor() {
+    let mut sim = Simulator::with_leader(3, 3, Mutation::none());
+    sim.set_links(0, [0], Link::Refused);
+    sim.start_with_ttl(NEW_SIDE, 3 * TTL);
+    sim.advance(TTL);
+    sim.restart_empty(0);
+    sim.send_directly(0, Operation::observe(Some(1)));
+    sim.advance(TTL);
+
+    sim.resign(0, Cooldown::Indefinite);
+    let resigned = sim.now();
+    while !sim.observe(0).memory.has_floor {
+        assert!(sim.now() < resigned + TTL);
+        sim.advance(ONE_WAY_DELAY);
+    }
+    assert_first_voter_is_sighted(&mut sim);
 }
 
 #[test]

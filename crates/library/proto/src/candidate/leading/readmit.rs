@@ -101,7 +101,7 @@ fn next_readmission_step(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) 
     let mut confirmed = lease.voters_confirmed_when(|sent| watch.since.is_before(sent));
     if tracked.lacks_floor() {
         // An adopted voter votes for this name without a floor, so the others must know of its data first.
-        confirmed = confirmed.intersection(supersession::informed_voters(cx.voters, voter));
+        confirmed = confirmed.intersection(supersession::informed_voters(cx.voters));
     }
     let is_confirmed = cx.voters.is_lease_quorum(confirmed) || cx.planted().has(Bug::AdoptWithoutConfirms);
     let may_adopt =

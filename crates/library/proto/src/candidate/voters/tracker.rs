@@ -24,6 +24,8 @@ pub(in crate::candidate) struct VoterTracker {
     pub polls: Polls,
     pub clock: VoterClock,
     pub final_wait_report: FinalWaitReport,
+    /// Since when each poll of this voter has been able to store the sighting that is due now.
+    pub reporting_since: Option<Moment>,
     record: Option<WatchedRecord>,
     incarnation: Option<Incarnation>,
     high_water: Option<VersionHighWaterMark>,
@@ -192,14 +194,10 @@ impl VoterTracker {
         }
 
         self.polls.record_reachable(received.leader_elapsed(sent));
-        let mut incarnation = Incarnation::seen(self.incarnation, observed, received);
+        self.incarnation = Some(Incarnation::seen(self.incarnation, observed, received));
         if observed.memory.has_floor {
             self.polls.record_available();
-        } else if self.is_first_observation(observed) {
-            // Only the polls from now on carry the sighting of this data, so no earlier one may give it a floor.
-            incarnation.since = now;
         }
-        self.incarnation = Some(incarnation);
         self.clock.record(&ClockReading { time_us: observed.time_us, sent, received });
 
         let RecordVersion { instance, version, .. } = observed.seen;

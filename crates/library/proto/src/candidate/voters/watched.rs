@@ -44,8 +44,7 @@ impl WatchedRecord {
 #[derive(Clone, Copy, Debug)]
 pub(in crate::candidate) struct Incarnation {
     pub instance: Instance,
-    /// Since when the candidate knows this instance of the voter's data. Without a floor, that is when it handled
-    /// its own first observation.
+    /// When the first response that showed this instance of the voter's data was received.
     pub since: Moment,
     /// The age of the voter's data: the sum of the waiting times that candidates have reported to the voter.
     pub waited: Duration,
