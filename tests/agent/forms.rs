@@ -418,10 +418,7 @@ fn rebalancing_does_not_undo_switchover(form: Form) {
     // The last name is the first to be handed over by a member that has too many.
     let name = NAMES[3];
     let to = usize::from(both[0].leads(NAMES[3]));
-    // A busy machine may miss a poll, and is refused then.
-    eventually("it is done", || {
-        fixture.command_about(name, &["switchover", ["--to=first", "--to=second"][to]]).is_ok()
-    });
+    fixture.command_about(name, &["switchover", ["--to=first", "--to=second"][to]]).unwrap();
     eventually("its program knows", || both[to].leads(name));
     throughout(TTL * 3, || assert!(both[to].leads(name)));
 }

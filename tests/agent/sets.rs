@@ -466,11 +466,8 @@ fn reset_removes_records_of_largest_set() {
     for server in &voters.servers {
         server.command(&["EVAL", copy, "1", "quorate:memory", &"я".repeat(98)]).unwrap();
     }
-    // It asks to be run again if a voter was too slow. On a busy machine one run takes longer than
-    // `eventually` waits.
-    let runs = (0..3).map(|_| quorate("reset", &voters, &["--yes", &largest_set()]));
-    let failed: Vec<_> = runs.take_while(|(code, _)| *code != Some(0)).collect();
-    assert!(failed.len() < 3, "{failed:#?}");
+    let (code, text) = quorate_with(["--ttl=20s", "4s"], "reset", &voters, &["--yes", &largest_set()]);
+    assert_eq!(code, Some(0), "{text}");
     assert!(
         voters.servers.iter().all(|server| server.command(&["EXISTS", "quorate:memory"]).unwrap() == "0")
     );

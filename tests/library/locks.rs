@@ -45,15 +45,10 @@ fn lock_is_exclusive_and_error_names_holder() {
         assert!(message.contains(" s ago; unless it is renewed, a try can succeed in "), "{message}");
         assert_eq!(holder(refused).unwrap(), "first");
 
-        let limit = Duration::from_millis(300);
-        let refused = loop {
-            let refused = with_timeout(lock(&another, "second").wait(limit).take()).await.unwrap_err();
-            assert!(since(begun) < LONG_TTL / 20, "a limit is one: {:?}, {refused}", since(begun));
-            // On a busy machine the voters may not have answered within the limit.
-            if !matches!(refused, Error::Undecided { .. } | Error::VotersMissing { .. }) {
-                break refused;
-            }
-        };
+        // The voters respond within this limit also on a busy machine.
+        let limit = Duration::from_secs(2);
+        let refused = with_timeout(lock(&another, "second").wait(limit).take()).await.unwrap_err();
+        assert!(since(begun) < LONG_TTL / 20, "a limit is one: {:?}, {refused}", since(begun));
         assert_eq!(holder(refused).unwrap(), "first");
         drop(acquire(one.lock("another name").ttl(TTL)).await);
 

@@ -98,8 +98,7 @@ fn try_take_burst_survives_process_stall() {
         };
         let (refusals, ()) = tokio::join!(biased; join_all((0..3 * MORE_THAN_PERMITS).map(one)), stall);
         let refusals: Vec<_> = refusals.into_iter().flatten().collect();
-        // The stall hits 64 tries. On a busy machine a few may use up their further tries.
-        assert!(refusals.len() < 32, "{} such as {}", refusals.len(), refusals[0]);
+        assert!(refusals.is_empty(), "{} such as {}", refusals.len(), refusals[0]);
     });
 }
 
