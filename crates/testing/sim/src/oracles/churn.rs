@@ -180,8 +180,10 @@ impl<'a> TenureEnd<'a> {
 
     /// Why this end may count although it was planned.
     fn excuse_for_counting(&self, history: &History, scrape: &Scrape) -> Option<Excuse> {
+        // A program that shuts down may get the request while its work is already stopping.
         let is_switching = history.switchovers().any(|(command, _)| {
             (command.span.start..command.span.end + history.ttl).contains(&self.tenure.stopping_at)
+                || command.ended_term == Some(self.tenure.term)
         });
         let is_retry = history
             .pod_switchovers

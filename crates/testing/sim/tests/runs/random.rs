@@ -155,6 +155,12 @@ fn lock_reports_new_server_that_its_process_already_knows() {
 
 #[test]
 #[ignore = "tier 3"]
+fn switchover_during_shutdown_may_count_as_churn() {
+    simulate(&["run", "17995007450222", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
