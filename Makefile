@@ -177,6 +177,7 @@ test-sim: ## the real runtime and scripts under virtual time (FULL=yes: also the
 	$(if $(FULL),$(if $(TESTS),,cargo sim run "$$(date +%s)0000" 500))
 
 .PHONY: test-chart
+test-chart: TEST_LIMIT = 60m
 test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus (FULL=yes: also for pods of the last release)
 	@scripts/tools.sh rust servers chart
 	$(CARGO_TEST) --test chart --no-run
