@@ -78,9 +78,10 @@ fn notice_time(history: &History) -> Duration {
     history.ttl * 3 / 5 + CHECK_TIME + if is_single { Duration::ZERO } else { SETTLING_TIME }
 }
 
-/// Whether `holder` had the time to reserve its name before `rival` began.
+/// Whether `holder` had the time to reserve its name before `rival` began, and before it was killed.
 fn has_reserved(history: &History, holder: &Tenure, rival: &Tenure) -> bool {
-    let mut since = rival.span.start.saturating_sub(notice_time(history));
+    let until = history.while_alive(holder.process, &(holder.span.start..rival.span.start)).end;
+    let mut since = until.saturating_sub(notice_time(history));
     // An election on a new memory waits for a TTL, so only a late address is an excuse.
     let waits = history.present_voters.len() == 1
         && history.trust == TrustServers::None

@@ -161,6 +161,12 @@ fn switchover_during_shutdown_may_count_as_churn() {
 
 #[test]
 #[ignore = "tier 3"]
+fn holder_that_is_killed_before_its_check_reserves_nothing() {
+    simulate(&["run", "17995007450283", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
