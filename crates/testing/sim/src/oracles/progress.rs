@@ -6,7 +6,7 @@ use quorate_proto::default_fence_margin;
 
 use super::gaps::HANDOVER_LIMIT;
 use super::health::{self, Health};
-use super::moves::{may_follow, may_look_restored, shares_voters_with_rival};
+use super::moves::{may_be_evicted_by_rival, may_follow, may_look_restored, shares_voters_with_rival};
 use super::{Excuse, Oracle, Verdict, first_excuse};
 use crate::faults::Fault;
 use crate::history::{Grant, History, Tenure};
@@ -72,7 +72,8 @@ fn excuse_for_loss(history: &History, tenure: &Tenure, at: Duration) -> Option<E
     fault.or_else(|| {
         first_excuse! {
             TakenForBackup if may_look_restored(history, tenure, at),
-            TwoLeaders if shares_voters_with_rival(history, tenure, at),
+            TwoLeaders if shares_voters_with_rival(history, tenure, at)
+                || may_be_evicted_by_rival(history, tenure, at),
         }
     })
 }

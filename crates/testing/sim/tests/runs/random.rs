@@ -167,6 +167,12 @@ fn holder_that_is_killed_before_its_check_reserves_nothing() {
 
 #[test]
 #[ignore = "tier 3"]
+fn rival_on_trusted_copy_may_evict_unmoved_holder() {
+    simulate(&["run", "17995007450538", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
