@@ -246,6 +246,8 @@ mod tests {
         let record = Coverage::recorded();
         for workload in WORKLOADS {
             assert!(record.shares[&(workload.to_owned(), "LeaseKept".to_owned())].of(CHECKED).share > 0.5);
+            let failover = record.shares.get(&(workload.to_owned(), "Failover".to_owned()));
+            assert!(failover.is_none_or(|shares| shares.of(CHECKED).share > 0.25), "{workload}");
         }
     }
 }
