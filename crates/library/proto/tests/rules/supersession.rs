@@ -112,7 +112,7 @@ fn lock_gives_floor_to_known_server_only_after_other_voters_know_of_it() {
     sim.advance(BRIEFLY);
     assert!(!sim.observe(0).memory.has_floor);
 
-    // Its second round of polls follows at once.
+    // A lock's second round of polls follows at once.
     sim.crash(NEW_SIDE);
     sim.set_links(NEW_SIDE, [1, 2], Link::Up);
     sim.start_with_cached_voters(NEW_SIDE);
