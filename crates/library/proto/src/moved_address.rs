@@ -155,7 +155,7 @@ impl<C: Clone> AddressState<C> {
         let is_futile = follows_timeout && unchecked < SLOW_INTERVAL;
         let is_awaited = is_overdue && !is_futile;
 
-        self.checked = now;
+        let previous = std::mem::replace(&mut self.checked, now);
         self.running = Some(if is_awaited { RunningCheck::Awaited } else { RunningCheck::InBackground });
         Some(Check {
             needs_turn: !is_overdue && now.leader_elapsed(self.confirmed) < MAX_TIME_WITHOUT_TURN,
@@ -164,6 +164,7 @@ impl<C: Clone> AddressState<C> {
             // A check that hangs must not hold back the next one. But if connecting is always slow, some check
             // must end.
             patience: if follows_timeout { ttl } else { ttl / CHECKS_PER_TTL },
+            previous,
         })
     }
 
@@ -182,6 +183,12 @@ impl<C: Clone> AddressState<C> {
             Finding::Failed(failure) => self.failure = Some(failure),
         }
         self.failure.is_some_and(|failure| has_failed_before || failure == CheckFailure::Refused)
+    }
+
+    /// Counts the running check as not made, because it has failed during an outage of the open connection (M7).
+    /// That says nothing about new connections, and the first grant afterwards must not rely on it.
+    pub fn discard_check(&mut self, check: &Check) {
+        self.checked = check.previous;
     }
 
     /// Ends the running check. A check that got no turn, or was cancelled, ends without a finding.

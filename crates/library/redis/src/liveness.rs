@@ -33,6 +33,8 @@ struct ResponseTimes {
     responded: Moment,
     /// The send time of the first request that has timed out since the last response.
     silent_since: Option<Moment>,
+    /// When the last silence ended.
+    recovered: Moment,
     is_probing: bool,
 }
 
@@ -46,6 +48,7 @@ impl Liveness {
         times.last_round_trip = took;
         times.round_trip = Some(times.round_trip.map_or(took, |before| before.min(took)));
         if times.silent_since.take().is_some() {
+            times.recovered = now;
             self.silence_ended.notify_waiters();
         }
     }
@@ -93,6 +96,12 @@ impl Liveness {
         let since = times.silent_since?;
         let silence = clock::now().at.leader_elapsed(since);
         (silence >= times.round_trip.unwrap_or_default() * SILENT_ROUND_TRIPS).then_some(silence)
+    }
+
+    /// Whether the connection is silent, or was so after this time.
+    pub(super) fn was_silent_since(&self, at: Moment) -> bool {
+        let times = lock(&self.times);
+        times.silent_since.is_some() || at.is_before(times.recovered)
     }
 
     /// Waits until a connection that may be dead responds again. Returns at once if the connection is not

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::{MAX_ROUND_TRIPS, SLOW_INTERVAL};
-use crate::{Instance, Observation, VoterResponse};
+use crate::{Instance, Moment, Observation, VoterResponse};
 
 /// The longest pause between two tries for a turn is the TTL divided by this: 200 ms by default.
 const TURN_PAUSES_PER_TTL: u32 = 50;
@@ -19,6 +19,8 @@ pub struct Check {
     /// The TTL of the request that has triggered the check.
     pub ttl: Duration,
     pub(super) patience: Duration,
+    /// When the check before this one began.
+    pub(super) previous: Moment,
 }
 
 /// The outcome of a check.

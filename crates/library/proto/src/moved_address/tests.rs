@@ -35,6 +35,12 @@ fn observation(instance: Instance) -> Observation {
     Observation::without_record(Memory::new(instance), RUN)
 }
 
+/// A lease that this ballot has just taken or renewed.
+fn held(ballot: u128, version: u64) -> Observation {
+    let seen = RecordVersion { instance: OURS, holder: Some(Ballot(ballot)), version, released: false };
+    Observation { seen, key: LeaseKey::Holders { left: TTL }, ttl: Some(TTL), ..observation(OURS) }
+}
+
 /// Sends a request for the name "a" to the only voter.
 fn send(state: &mut State, second: u64, kind: LeaseRequestKind) -> Option<Check> {
     state.begin_check_if_due(at(second), trigger(kind, true))
@@ -126,15 +132,46 @@ fn grant_waits_only_for_overdue_check() {
 
 #[test]
 fn handover_relies_on_recent_renewal_of_its_own_name() {
-    let held = Observation { key: LeaseKey::Holders { left: TTL }, ttl: Some(TTL), ..observation(OURS) };
     let rows = [("a", 96, Handover), ("a", 95, Handover), ("b", 96, Handover), ("a", 96, Acquisition)];
     let waits = rows.map(|(name, renewed, kind)| {
         let mut state = State::new(at(0));
-        state.on_poll(name, &held, at(renewed));
+        state.on_poll(name, &held(1, 1), at(renewed - 2));
+        state.on_poll(name, &held(1, 2), at(renewed));
         send(&mut state, 100, kind).unwrap();
         delays(&state, kind)
     });
     assert_eq!(waits, [false, true, true, true]);
+}
+
+#[test]
+fn handover_does_not_rely_on_grant_whose_attempt_may_have_failed() {
+    let rows: [(&[Observation], bool); 4] = [
+        (&[held(1, 1)], true),
+        (&[held(1, 1), held(1, 1)], true),
+        (&[held(1, 1), held(2, 3)], true),
+        (&[held(1, 1), held(1, 2), held(2, 4)], false),
+    ];
+    for (polls, waits) in rows {
+        let mut state = State::new(at(0));
+        for poll in polls {
+            state.on_poll("a", poll, at(99));
+        }
+        send(&mut state, 100, Handover).unwrap();
+        assert_eq!(delays(&state, Handover), waits, "{polls:?}");
+    }
+}
+
+#[test]
+fn grant_does_not_rely_on_check_that_an_outage_has_cut_off() {
+    for (checked, waits) in [(16, true), (17, false)] {
+        let mut state = State::new(at(0));
+        run_check(&mut state, checked, Finding::NoMove);
+        let check = send(&mut state, 20, Acquisition).unwrap();
+        state.discard_check(&check);
+        state.end_check();
+        send(&mut state, 21, Acquisition).unwrap();
+        assert_eq!(delays(&state, Acquisition), waits);
+    }
 }
 
 #[test]

@@ -20,13 +20,23 @@ impl RunningCheck {
     pub(super) async fn run(self, check: Check) {
         let TaskContext { voter, old, .. } = &self.0;
         let limit = check.timeout(old.liveness.round_trip());
-        if check.needs_turn && tokio::time::timeout(limit, self.wait_for_turn(&check)).await != Ok(true) {
-            return;
+        let began = clock::now().at;
+        let discard = || self.0.update(|state| state.address.discard_check(&check));
+        if check.needs_turn {
+            match tokio::time::timeout(limit, self.wait_for_turn(&check)).await {
+                Ok(true) => {}
+                Ok(false) => return,
+                Err(_) => return discard(),
+            }
         }
         let outcome = tokio::time::timeout(limit, self.find_server(&check)).await;
         let outcome = outcome.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout)));
         let error = outcome.as_ref().err().cloned();
         voter.check_connector.dialer.prefer_last_address(error.is_none());
+        // A server that hangs is reported as a failing voter.
+        if error.is_some() && old.liveness.was_silent_since(began) {
+            return discard();
+        }
         let finding = outcome.unwrap_or_else(|error| Finding::Failed(classify(&error)));
         let (keeps_failing, change) = self.0.update(|state| {
             let had_moved = state.address.has_moved();
@@ -50,8 +60,6 @@ impl RunningCheck {
             _ => {}
         }
         match error {
-            // A server that hangs is reported as a failing voter.
-            Some(_) if old.liveness.suspected_dead_for().is_some() => {}
             Some(error) if keeps_failing => self.report_failure(error, check.failure_lifetime()),
             None if lock(&voter.checks_fail_until).take().is_some() => {
                 tracing::info!(voter = name, "the voter's address can be checked again");
