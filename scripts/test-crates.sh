@@ -34,7 +34,9 @@ for member in json.load(sys.stdin)["packages"]:
     if member["publish"] == []:
         print("--exclude=" + member["name"])
 ')
-    cargo package --quiet --locked --workspace --allow-dirty --target-dir "$scratch" "${excluded[@]}" "${options[@]}"
+    # A package lacks the checkout's profile, and debug information would only make its build longer.
+    CARGO_PROFILE_DEV_DEBUG=false cargo package --quiet --locked --workspace --allow-dirty --target-dir "$scratch" \
+        "${excluded[@]}" "${options[@]}"
 }
 
 # With the present time, because cargo compares files by their age and would reuse the last run's build.
