@@ -96,7 +96,7 @@ pub struct Tenure {
     pub later_terms: Vec<usize>,
     pub(crate) process: usize,
     /// The latest end that `remaining` has shown.
-    pub(crate) promised_until: Duration,
+    pub promised_until: Duration,
     /// The latest end that `/verify` or a yes of `quorate run` has promised.
     pub(crate) verified_until: Duration,
     /// `verified_until` as the candidate counts it, with any margin. The release waits until then.

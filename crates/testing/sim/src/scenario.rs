@@ -235,7 +235,6 @@ impl Scenario {
             if self.kills_containers {
                 tokio::spawn(container_kills::inject_faults(Arc::clone(world)));
             }
-            let following = self.address_move.map_or(Duration::ZERO, Move::extra_time);
             if let Workload::Rollouts(strategy) = self.workload {
                 let disturbing = async {
                     sleep(FAULT_PERIOD.start).await;
@@ -245,6 +244,7 @@ impl Scenario {
                 if !self.kills_containers && world.rng().bool() {
                     deployment.turn_crash_release_off();
                 }
+                let following = self.address_move.map_or(Duration::ZERO, Move::max_extra_time);
                 tokio::join!(disturbing, releases::release(world, deployment, following));
                 return;
             }
@@ -285,6 +285,7 @@ impl Scenario {
             }
 
             let end = if self.workload == Workload::Set { SET_RUN_DURATION } else { RUN_DURATION };
+            let following = self.address_move.map_or(Duration::ZERO, Move::extra_time);
             sleep_until(time::instant(world.scaled(end) + following)).await;
         })
     }

@@ -12,6 +12,8 @@ use crate::workloads::NAME;
 /// The candidates read a request within 11.5 s, even without a notification. Then a dead holder's lease may
 /// have to expire.
 const COMMAND_LIMIT: Duration = Duration::from_secs(25);
+/// `resume` waits so long for the next leader, at any TTL. Its last poll is included.
+const RESUME_LIMIT: Duration = Duration::from_secs(20 + 1);
 /// New voters join, and then the leases of the former list end.
 const VOTER_CHANGE_LIMIT: Duration = Duration::from_secs(35);
 /// A new candidate has written its note after this time.
@@ -20,10 +22,11 @@ const CANDIDATE_LISTING_TIME: Duration = Duration::from_secs(2);
 pub(super) fn succeed(history: &History, verdict: &mut Verdict) {
     for command in &history.commands {
         let (oracle, limit) = match command.kind {
-            CommandKind::ChangeVoters => (Oracle::VoterChange, VOTER_CHANGE_LIMIT),
-            _ => (Oracle::Command, COMMAND_LIMIT),
+            CommandKind::ChangeVoters => (Oracle::VoterChange, history.scaled(VOTER_CHANGE_LIMIT)),
+            CommandKind::Resume => (Oracle::Command, history.scaled(COMMAND_LIMIT).max(RESUME_LIMIT)),
+            _ => (Oracle::Command, history.scaled(COMMAND_LIMIT)),
         };
-        let due = command.span.start + history.scaled(limit);
+        let due = command.span.start + limit;
         let span = command.span.start..command.span.end.min(due);
         if span.end <= history.ended {
             let is_kept = command.outcome == Some(Ok(())) && command.span.end <= due;

@@ -82,8 +82,9 @@ fn notice_time(history: &History) -> Duration {
 fn has_reserved(history: &History, holder: &Tenure, rival: &Tenure) -> bool {
     let until = history.while_alive(holder.process, &(holder.span.start..rival.span.start)).end;
     let mut since = until.saturating_sub(notice_time(history));
-    // An election on a new memory waits for a TTL, so only a late address is an excuse.
+    // An election on a new memory waits for a TTL, so only a late address or a crash is an excuse.
     let waits = history.present_voters.len() == 1
+        && until == rival.span.start
         && history.trust == TrustServers::None
         && history.priorities.contains_key(&rival.process)
         && history.side_of(rival, 0) == Some(Side::Spare);

@@ -16,6 +16,8 @@ use crate::world::World;
 
 /// A run with a move lasts so much longer at any TTL, because processes follow only after a minute.
 const FOLLOWING_TIME: Duration = Duration::from_secs(70);
+/// A holder on the spare server follows so much later if the move is undone, because the first has older data.
+const RETURNING_TIME: Duration = Duration::from_mins(9);
 
 /// What a seed has drawn for its move.
 #[derive(Clone, Copy, Debug)]
@@ -92,6 +94,11 @@ impl Move {
     /// How much longer than usual the run has to last.
     pub(super) fn extra_time(self) -> Duration {
         FOLLOWING_TIME + self.unusual_delay()
+    }
+
+    /// How much longer than usual it may take until all holders use one server.
+    pub(super) fn max_extra_time(self) -> Duration {
+        self.extra_time() + RETURNING_TIME * u32::from(self.ending == Ending::Undone)
     }
 
     fn unusual_delay(self) -> Duration {

@@ -173,6 +173,30 @@ fn rival_on_trusted_copy_may_evict_unmoved_holder() {
 
 #[test]
 #[ignore = "tier 3"]
+fn standby_checks_address_after_release_of_failed_attempt() {
+    simulate(&["run", "17995083550499", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
+fn standby_checks_address_after_partition() {
+    simulate(&["run", "17995082640750", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
+fn rollout_gets_ten_minutes_to_settle_after_undone_move() {
+    simulate(&["run", "17995082640906", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
+fn resume_may_wait_in_vain_for_longer_than_short_ttl() {
+    simulate(&["run", "17995082640978", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }

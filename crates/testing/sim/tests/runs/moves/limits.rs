@@ -43,6 +43,27 @@ fn lock_on_unused_server_overlaps_only_until_next_check() {
     assert_overlap_within(&history, CATCH_UP_TIME);
 }
 
+/// The holder renews once after the move, and only every second renewal checks.
+#[test]
+fn promise_of_holder_that_crashes_before_its_check_may_outlast_wait_of_new_server() {
+    let has_outlasted = |renewals| {
+        let history = run_checked(async |world| {
+            leader_and_standbys(world, 0).await;
+            for _ in 0..renewals {
+                world.network.next_request(links(0, 0), "confirm").await;
+            }
+            sleep(600 * MS).await;
+            move_address(world, None, NEVER);
+            candidate(world, 1);
+            sleep(2 * SECOND).await;
+            Fault::Kill(0).inject(world, MS);
+            sleep(2 * TTL).await;
+        });
+        history.tenures[1].span.start < history.tenures[0].promised_until
+    };
+    assert_ne!(has_outlasted(1), has_outlasted(2));
+}
+
 #[test]
 fn three_moved_voters_overlap_for_at_most_minute() {
     let history = run_checked_with_voters(3, async |world| {
