@@ -1,6 +1,8 @@
 //! Readmitting a voter (protocol.md, rule 7).
 
-use quorate_proto::{Bug, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, Standing, Term};
+use quorate_proto::{
+    Ballot, Bug, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, Standing, Term,
+};
 
 use super::assert_only_with_bug;
 use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
@@ -99,6 +101,36 @@ fn leader_with_minimal_quorum_acquires_remaining_voters_promptly() {
     sim.set_links_for_all([0], Link::Cut);
     sim.advance(2 * TTL);
     assert_eq!((sim.leads(1), sim.terms(1).len(), sim.voters_held_by(1)), (true, 1, 2));
+}
+
+/// Two rivals fail at the third voter, one after the other. The first voter is lost before the next poll.
+#[test]
+fn leader_confirms_again_at_once_after_rival_has_overtaken_its_adopt() {
+    let mut sim = Simulator::with_standby(3, Mutation::none());
+    let Some(holder) = sim.observe(2).seen.holder else { panic!("nobody leads") };
+    sim.set_links(0, [2], Link::Cut);
+    sim.resign(0, Cooldown::Indefinite);
+    sim.advance_until(TTL / 10, |sim| sim.leads(1));
+    sim.send_directly(2, Operation::Release { ballot: holder });
+    let fail_attempt = |sim: &mut Simulator, ballot| {
+        let (seen, term) = (sim.observe(2).seen, GrantTerm::Proposed(sim.terms(1)[0] + 1));
+        sim.send_directly(2, Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term });
+        sim.send_directly(2, Operation::Release { ballot });
+        let released = Some(ReleasedRecord { holder: ballot, version: sim.observe(2).seen.version });
+        sim.send_event(1, Event::ReleaseNotification { voter: 2, released });
+    };
+    let since = sim.now();
+    let is_adopt = |_, _, op: &Operation| matches!(op, Operation::Grant { term: GrantTerm::Adopt(_), .. });
+    fail_attempt(&mut sim, Ballot(1));
+    while sim.count_requests(since, is_adopt) == 0 && sim.now() < since + TTL {
+        sim.advance(ONE_WAY_DELAY / 2);
+    }
+    fail_attempt(&mut sim, Ballot(2));
+    sim.advance(ONE_WAY_DELAY * 20);
+    assert_eq!(sim.voters_held_by(1), 2, "the adopt was refused");
+    sim.set_links_for_all([0], Link::Cut);
+    sim.advance(2 * TTL);
+    assert_eq!((sim.leads(1), sim.terms(1).len()), (true, 1));
 }
 
 /// A leader of three voters that has the second, and has lost the first for good. The third is free, and

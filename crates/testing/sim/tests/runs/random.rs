@@ -197,6 +197,12 @@ fn resume_may_wait_in_vain_for_longer_than_short_ttl() {
 
 #[test]
 #[ignore = "tier 3"]
+fn new_leader_adopts_voter_that_two_rivals_have_tried() {
+    simulate(&["run", "17995093650717", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }

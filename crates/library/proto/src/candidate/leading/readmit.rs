@@ -33,8 +33,8 @@ enum ReadmissionStep {
 /// The re-admissions of one leadership.
 #[derive(Debug, Default)]
 pub(super) struct Readmission {
-    /// Voters whose re-admission has already triggered an immediate renewal. Each voter triggers only one, so
-    /// that a client that keeps writing to voters cannot cause endless renewals.
+    /// Voters whose re-admission has already triggered an immediate renewal. Each voter triggers only one
+    /// per adopt, so that a client that keeps writing to voters cannot cause endless renewals.
     voters_that_triggered_renewal: VoterSet,
 }
 
@@ -47,6 +47,8 @@ impl Readmission {
             match next_readmission_step(cx, lease, voter) {
                 Some(ReadmissionStep::Adopt(precondition, term)) => {
                     lease.adopt(cx, voter, precondition, term);
+                    // A rival's attempt may overtake this adopt, and the next one then needs new confirms.
+                    self.voters_that_triggered_renewal.remove(voter);
                 }
                 // If no quorum can be asked now, confirms are already in flight. Each response runs this
                 // check again.
