@@ -51,7 +51,7 @@ spec:
       initContainers:
         # Brings Quorate's program to the work's image.
         - name: install
-          image: quorate:0.9.0
+          image: quorate:0.10.0
           args: [install, /opt/quorate]
           resources: {requests: {cpu: 20m, memory: 24Mi}, limits: {memory: 64Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}

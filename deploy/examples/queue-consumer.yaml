@@ -75,7 +75,7 @@ spec:
       initContainers:
         # A native sidecar: starts before the worker, and releases the lease after the worker has ended.
         - name: quorate
-          image: quorate:0.9.0
+          image: quorate:0.10.0
           args: [run]
           restartPolicy: Always
           env:

@@ -11,7 +11,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: quorate
 spec:
   podSelector:
@@ -45,7 +45,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: quorate
 spec:
   maxUnavailable: 1
@@ -66,7 +66,7 @@ metadata:
     app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
     app.kubernetes.io/part-of: quorate
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
 automountServiceAccountToken: false
 ---
 # Source: quorate/templates/configmap.yaml
@@ -77,7 +77,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: quorate
     quorate.dev/voters-changed: ""
 data:
@@ -112,7 +112,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: quorate
 data:
   # The flags that this release needs.
@@ -148,7 +148,7 @@ metadata:
     app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
     app.kubernetes.io/part-of: quorate
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
     app.kubernetes.io/component: candidate
 spec:
   type: ClusterIP
@@ -169,7 +169,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: quorate
     app.kubernetes.io/component: candidate
 spec:
@@ -208,7 +208,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: quorate
-          image: quorate:0.9.0
+          image: quorate:0.10.0
           imagePullPolicy: IfNotPresent
           args:
             - run

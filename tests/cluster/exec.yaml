@@ -11,7 +11,7 @@ spec:
       enableServiceLinks: false
       initContainers:
         - name: install
-          image: quorate:0.9.0
+          image: quorate:0.10.0
           imagePullPolicy: IfNotPresent
           args: [install, /shared]
           securityContext: {runAsUser: 0}
