@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use std::sync::Mutex;
 
 use quorate_testkit::TEST_TIMEOUT;
-use quorate_testkit::candidate::Agent;
+use quorate_testkit::candidate::{Agent, assert_no_repeated_header};
 use serde_json::{Value, json};
 
 #[derive(Default)]
@@ -55,6 +55,7 @@ impl Pending<'_> {
     pub fn finish(mut self) -> (u16, Value) {
         self.stream.read_to_string(&mut self.response).unwrap();
         let (head, body) = self.response.split_once("\r\n\r\n").unwrap();
+        assert_no_repeated_header(head);
         let code: u16 = head.split(' ').nth(1).unwrap().parse().unwrap();
         let headers: BTreeMap<_, _> = head.lines().filter_map(|line| line.split_once(": ")).collect();
         let (method, target) = self.request.split_once(' ').unwrap();

@@ -114,7 +114,9 @@ fn leader_stays_when_switchover_target_exits() {
 
 /// Returns the status code and the whole response.
 fn post(agent: &Agent, path: &str) -> (u16, String) {
-    quorate_testkit::candidate::response(send_post(agent, path)).unwrap()
+    let (code, response) = quorate_testkit::candidate::response(send_post(agent, path)).unwrap();
+    quorate_testkit::candidate::assert_no_repeated_header(&response);
+    (code, response)
 }
 
 fn send_post(agent: &Agent, path: &str) -> TcpStream {

@@ -9,7 +9,7 @@ mod voters;
 mod waiting;
 
 pub use self::agent::{Agent, children};
-pub use self::http::{body, response, send, send_request};
+pub use self::http::{assert_no_repeated_header, body, response, send, send_request};
 pub use self::launch::{CONTAINER, Launch, leader_and_standby, voter_timeout};
 pub use self::log::{count, log_lines, logged_us};
 pub use self::voters::{

@@ -132,6 +132,7 @@ impl Pending {
         let Some((head, text)) = whole.split_once("\r\n\r\n") else {
             return Err(read.err().unwrap_or_else(|| io::ErrorKind::UnexpectedEof.into()));
         };
+        crate::candidate::assert_no_repeated_header(head);
         let code = head[9..12].parse().unwrap();
         let body = serde_json::from_str(text).unwrap_or_default();
         Ok(Response { code, head: head.to_owned(), text: text.to_owned(), body, sent: self.sent, arrived })

@@ -35,7 +35,9 @@ impl IntoResponseParts for Yes {
 
     fn into_response_parts(self, mut parts: ResponseParts) -> Result<ResponseParts, Infallible> {
         parts.headers_mut().insert(PROMISE_HEADER, numeric_header(self.time.as_millis()));
-        parts.headers_mut().extend(self.term.map(|term| (TERM_HEADER, numeric_header(term.into()))));
+        if let Some(term) = self.term {
+            parts.headers_mut().insert(TERM_HEADER, numeric_header(term.into()));
+        }
         Ok(parts)
     }
 }

@@ -1,5 +1,6 @@
 //! Requests to a candidate.
 
+use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
@@ -25,6 +26,16 @@ pub fn response(mut stream: TcpStream) -> io::Result<(u16, String)> {
     stream.read_to_string(&mut response)?;
     let code = response.split(' ').nth(1).and_then(|code| code.parse().ok());
     code.map(|code| (code, response)).ok_or_else(|| io::ErrorKind::InvalidData.into())
+}
+
+/// Most clients join the values of a repeated header, so that a number becomes a list.
+#[track_caller]
+pub fn assert_no_repeated_header(response: &str) {
+    let mut names = BTreeSet::new();
+    let headers = response.lines().skip(1).take_while(|line| !line.is_empty());
+    for (name, _) in headers.filter_map(|line| line.split_once(':')) {
+        assert!(names.insert(name.to_lowercase()), "the header {name} is repeated:\n{response}");
+    }
 }
 
 /// The JSON of a response.

@@ -19,6 +19,7 @@ pub const CONTAINER: [&str; 4] = ["--pid", "--mount-proc", "--fork", "--kill-chi
 pub struct Launch {
     identity: String,
     command: Command,
+    is_other_program: bool,
 }
 
 impl Launch {
@@ -66,7 +67,7 @@ impl Launch {
         for (name, url) in voters {
             command.arg("--voter").arg(format!("{name}={url}"));
         }
-        Self { identity: identity.to_owned(), command }
+        Self { identity: identity.to_owned(), command, is_other_program: false }
     }
 
     pub fn environment(mut self, name: &str, value: &str) -> Self {
@@ -92,6 +93,7 @@ impl Launch {
 
     /// The same command line with another program, such as a released one.
     pub fn with_program(mut self, program: &Path) -> Self {
+        self.is_other_program = program != crate::program();
         let mut command = Command::new(program);
         command.args(self.command.get_args());
         command.envs(self.command.get_envs().filter_map(|(name, value)| Some((name, value?))));
@@ -152,7 +154,7 @@ impl Launch {
 
     pub fn start(mut self) -> Agent {
         let child = self.without_inherited_env().stderr(Stdio::piped()).spawn().unwrap();
-        Agent::listening(self.identity, child)
+        Agent::listening(self.identity, child, self.is_other_program)
     }
 
     /// Removes the `QUORATE_*` variables of the shell that runs the tests, and those of a pod in which it runs.
