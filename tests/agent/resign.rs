@@ -8,7 +8,8 @@ use std::time::Duration;
 use quorate_local_redis::ReservedPort;
 use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{
-    Agent, Launch, Voters, boot_time, count, eventually, leader_and_standby, response, since, throughout,
+    Agent, Launch, Voters, assert_no_repeated_header, boot_time, count, eventually, leader_and_standby,
+    response, since, throughout,
 };
 use quorate_testkit::leader_sampler::LeaderSampler;
 
@@ -46,7 +47,9 @@ fn send_request_over(mut stream: TcpStream, request: &str, headers: &[&str]) -> 
     stream.set_read_timeout(Some(TEST_TIMEOUT * 2)).unwrap();
     let headers: String = headers.iter().flat_map(|header| [*header, "\r\n"]).collect();
     write!(stream, "{request} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n{headers}\r\n").unwrap();
-    response(stream).unwrap()
+    let (code, response) = response(stream).unwrap();
+    assert_no_repeated_header(&response);
+    (code, response)
 }
 
 fn runtime() -> tokio::runtime::Runtime {
@@ -466,6 +469,51 @@ fn zero_duration_resign_resumes_all_elections_only_without_election_name() {
     eventually("it leads again", leads_all);
     agent.resign(&["--for=0"]);
     assert!(leads_all());
+}
+
+#[test]
+fn resignation_covers_names_that_are_added_later() {
+    let voters = Voters::warmed_up(3, TTL);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), "a\nb\n").unwrap();
+    let agent = Launch::new("one", voters.urls(), TTL)
+        .without("--election=orders")
+        .environment("QUORATE_BALANCE", "none")
+        .flag("--election-file", file.path().to_str().unwrap())
+        .start();
+    let code = |name: &str| agent.code(&format!("/leaderz?election={name}&forMs=0"));
+    let list = |names: &str, is_listed: &dyn Fn() -> bool| {
+        std::fs::write(file.path(), names).unwrap();
+        eventually("the file is read again", is_listed);
+    };
+    eventually("it leads", || code("a") == 200 && code("b") == 200);
+
+    assert_eq!(send_request(agent.address, "POST /resign?forMs=600000&election=a", &[]).0, 200);
+    list("b\n", &|| code("a") == 404);
+    list("a\nb\nc\n", &|| code("c") == 200);
+    throughout(Duration::from_secs(1), || assert_eq!(code("a"), 503));
+
+    assert_eq!(send_request(agent.address, "POST /resign?forMs=600000", &[]).0, 200);
+    list("a\nb\nc\nd\n", &|| code("d") != 404);
+    throughout(Duration::from_secs(1), || assert_eq!(["a", "b", "c", "d"].map(code), [503; 4]));
+
+    agent.resign(&["--for=0"]);
+    eventually("it leads again", || ["a", "b", "c", "d"].map(code) == [200; 4]);
+}
+
+#[test]
+fn time_of_resignation_counts_from_release() {
+    let voters = Voters::warmed_up(3, TTL);
+    let directory = tempfile::tempdir().unwrap();
+    let started = directory.path().join("started");
+    let work = format!("trap 'sleep 2; exit 0' TERM; touch {}; sleep 600 & wait", started.display());
+    let agent = Launch::exec("one", voters.urls(), TTL, &[], &["sh", "-c", &work]).start();
+    eventually("it works", || started.exists());
+    let term = agent.term();
+    let requested_at = boot_time();
+    assert_eq!(send_request(agent.address, "POST /resign?forMs=1000", &[]).0, 200);
+    eventually("it leads again", || agent.term() > term);
+    assert!(since(requested_at) >= Duration::from_secs(3), "{}", agent.log());
 }
 
 #[test]

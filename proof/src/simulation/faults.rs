@@ -69,9 +69,6 @@ impl Simulation {
                     Cooldown::For(Duration::from_nanos(duration_ns / 4))
                 };
                 self.notify_if_awake(host, Event::Resign { cooldown });
-                if duration_ns.is_multiple_of(16) {
-                    self.notify_if_awake(host, Event::LimitCooldown { to: Duration::ZERO });
-                }
             }
             FaultKind::Verify => self.notify_if_awake(host, Event::Verify { request: self.now_ns }),
             FaultKind::LinkCut => {

@@ -31,6 +31,16 @@ impl DesiredState {
         Self { campaign: true, resign_through_term: 0, defer: Duration::ZERO, dead_predecessor: None };
 }
 
+/// Why a process stays out of an election, although the candidate's owner may want to campaign. If several
+/// causes apply, the first is shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Absence {
+    /// An operator has asked the process to resign.
+    Requested,
+    /// The process has resigned, because it could not write its status file.
+    StatusFileLapsed,
+}
+
 /// The progress of a campaign or release, as the election's task reports it to the candidate's owner.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
@@ -140,6 +150,18 @@ impl CandidateControl {
     pub fn hand_over(&self, term: Term) {
         self.inbox
             .change_desired(|desired| desired.resign_through_term = desired.resign_through_term.max(term));
+    }
+
+    /// Keeps the candidate out of the election like [`Self::stop_campaigning`], whatever its owner asks for.
+    /// `None` ends that.
+    pub fn set_absence(&self, absence: Option<Absence>) {
+        self.inbox.set_absence(absence);
+    }
+
+    /// What [`Self::set_absence`] has set.
+    #[must_use]
+    pub fn absence(&self) -> Option<Absence> {
+        self.inbox.absence()
     }
 
     /// Releases the lease of an earlier process. That process and all its work must be dead, and must have

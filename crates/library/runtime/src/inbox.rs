@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tokio::task::coop::cooperative;
 
-use super::control::DesiredState;
+use super::control::{Absence, DesiredState};
 use super::resigner::Resignation;
 use super::verify::VerifyRequest;
 
@@ -25,6 +25,8 @@ pub(crate) struct InboxReader(Inbox);
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 struct InboxState {
     desired: DesiredState,
+    /// See [`super::CandidateControl::set_absence`].
+    absence: Option<Absence>,
     resignations: Vec<Resignation>,
     /// The callers that wait for the next round of verification.
     callers: Vec<VerifyRequest>,
@@ -41,6 +43,13 @@ struct InboxState {
     task: Option<Waker>,
 }
 
+impl InboxState {
+    /// The state on which the election's task acts.
+    fn effective(&self) -> DesiredState {
+        DesiredState { campaign: self.desired.campaign && self.absence.is_none(), ..self.desired }
+    }
+}
+
 /// How many resignations may be queued. More are dropped, because the queued requests already cause a
 /// handover.
 const MAX_RESIGNATIONS: usize = 4;
@@ -52,6 +61,7 @@ impl Inbox {
     pub(crate) fn new() -> (Self, InboxReader) {
         let inbox = Self(Arc::new(Mutex::new(InboxState {
             desired: DesiredState::INITIAL,
+            absence: None,
             resignations: Vec::new(),
             callers: Vec::new(),
             has_update: false,
@@ -71,6 +81,14 @@ impl Inbox {
     /// Updates the desired state, and wakes the task even if nothing has changed.
     pub(crate) fn change_desired(&self, change: impl FnOnce(&mut DesiredState)) {
         self.post(|state| change(&mut state.desired));
+    }
+
+    pub(crate) fn absence(&self) -> Option<Absence> {
+        self.state().absence
+    }
+
+    pub(crate) fn set_absence(&self, absence: Option<Absence>) {
+        self.post(|state| state.absence = absence);
     }
 
     pub(crate) fn wake(&self) {
@@ -106,10 +124,7 @@ impl Inbox {
 
     pub(crate) fn add_resignation(&self, resignation: Resignation) {
         self.post(|state| {
-            if resignation == Resignation::Cancelled {
-                state.resignations.retain(|earlier| *earlier != resignation);
-                state.resignations.push(resignation);
-            } else if state.resignations.len() < MAX_RESIGNATIONS {
+            if state.resignations.len() < MAX_RESIGNATIONS {
                 state.resignations.push(resignation);
             }
         });
@@ -149,7 +164,7 @@ impl InboxReader {
     pub(crate) fn take_desired(&self) -> DesiredState {
         let mut state = self.0.state();
         state.has_update = false;
-        state.desired
+        state.effective()
     }
 
     /// Returns `desired.defer` if [`Inbox::set_defer_without_wake`] has changed it since the last call.
@@ -168,7 +183,7 @@ impl InboxReader {
         cooperative(poll_fn(|context| {
             let mut state = self.0.state();
             if std::mem::take(&mut state.has_update) {
-                return Poll::Ready(state.desired);
+                return Poll::Ready(state.effective());
             }
             if !state.task.as_ref().is_some_and(|task| task.will_wake(context.waker())) {
                 state.task = Some(context.waker().clone());

@@ -1,20 +1,14 @@
 //! Requests a handover without shutting the process down.
 
-use std::time::Duration;
-
 use quorate_proto::{Cooldown, Term};
 
 use super::inbox::Inbox;
 
-/// A request to give up a lease, or to end the cooldown after a handover.
+/// A request to give up a lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Resignation {
     /// A handover was requested. The candidate does not campaign during the given cooldown.
     Requested(Cooldown),
-    /// An operator has requested a handover, and can cancel its cooldown.
-    ByOperator(Duration),
-    /// Ends the cooldowns of operators, and keeps all others.
-    Cancelled,
     /// The soft deadline of the given term has passed, and the work is being stopped irreversibly.
     RanOut(Term),
 }
@@ -33,16 +27,6 @@ impl Resigner {
     /// Hands over if this candidate leads. Leader or not, the candidate stops campaigning for `cooldown`.
     pub fn resign(&self, cooldown: Cooldown) {
         self.inbox.add_resignation(Resignation::Requested(cooldown));
-    }
-
-    /// Like [`Self::resign`], but [`Self::cancel`] can end the cooldown.
-    pub fn resign_for_operator(&self, cooldown: Duration) {
-        self.inbox.add_resignation(Resignation::ByOperator(cooldown));
-    }
-
-    /// Ends the cooldowns of [`Self::resign_for_operator`]. Stops no work, and no handover.
-    pub fn cancel(&self) {
-        self.inbox.add_resignation(Resignation::Cancelled);
     }
 
     /// Reports that the work of `term` is being stopped at the soft deadline. The leadership then ends, even

@@ -283,7 +283,7 @@ impl Steering {
     /// Updates the status that this candidate shares with the others. Returns whether it has changed.
     pub(crate) fn refresh(&mut self, requests: &KnownRequests, now: Moment) -> bool {
         let declines_share_of_elections =
-            self.directory.is_election_set() && self.directory.declines_share_of_elections(now);
+            self.directory.is_election_set() && self.directory.declines_share_of_elections();
         let is_failing =
             self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.entries, now));
         let led = self.local.candidate.leads;

@@ -3,7 +3,7 @@
 //! A process takes part in one election, or in a set whose names may change. [`Directory::follow`] also
 //! covers elections that join later.
 
-mod cooldowns;
+mod resignations;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,17 +12,15 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
-use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 use quorate_redis::check_election;
 use quorate_runtime::{
-    CandidateControl, CandidateInfo, CooldownCause, ElectionHandle, ElectionProgress, ElectionTask,
-    ElectionView, Ending, MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier, WorkEvent,
-    WorkHandle, WorkState,
+    Absence, CandidateControl, CandidateInfo, ElectionHandle, ElectionProgress, ElectionTask, ElectionView,
+    Ending, MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier, WorkEvent, WorkHandle, WorkState,
 };
 use tokio::sync::watch;
 
-use self::cooldowns::Cooldowns;
+use self::resignations::Resignations;
 use crate::revision::RevisionStatus;
 use crate::rollout::WorkPolicy;
 use crate::roster::{CandidateStatus, Roster};
@@ -79,13 +77,15 @@ impl ElectionEntry {
         self.steering.set_cause(term, Ending::Lapsed, None);
     }
 
-    fn name(&self) -> &str {
+    /// The election's name.
+    #[must_use]
+    pub fn name(&self) -> &str {
         &self.handle.candidate_info().election
     }
 
-    fn resign(&self, cooldown: Duration) {
-        self.work.report(WorkEvent::Cooldown(CooldownCause::Request(clock::now().at.plus(cooldown))));
-        self.resigner.resign_for_operator(cooldown);
+    /// Whether a [resignation](Directory::resign) keeps the process out of this election.
+    pub(crate) fn is_absent(&self) -> bool {
+        self.control.absence().is_some()
     }
 
     fn set_worker_healthy(&self, is_healthy: bool) {
@@ -121,7 +121,7 @@ struct DirectoryState {
     mode: Mode,
     metrics_sink: Arc<dyn MetricsSink>,
     entries: watch::Sender<ElectionEntries>,
-    cooldowns: Cooldowns,
+    resignations: Arc<Resignations>,
     /// The worker of all elections fails its health check. Changed only while `entries` is locked.
     is_unhealthy: AtomicBool,
     /// The set has no election names. Otherwise `entries` is empty only until the elections have joined.
@@ -145,8 +145,8 @@ impl Directory {
                 candidate_info: info,
                 mode,
                 metrics_sink: report,
+                resignations: Arc::new(Resignations::new(entries.clone())),
                 entries,
-                cooldowns: Cooldowns::default(),
                 is_unhealthy: AtomicBool::new(false),
                 has_no_election_names: AtomicBool::new(false),
                 roster: watch::Sender::default(),
@@ -181,6 +181,7 @@ impl Directory {
             if self.shared.is_unhealthy.load(Ordering::Relaxed) {
                 entry.set_worker_healthy(false);
             }
+            self.shared.resignations.apply_to(&entry);
             entries.insert(name, entry);
         });
     }
@@ -310,51 +311,46 @@ impl Directory {
         })
     }
 
-    /// Resigns `entries`, and returns the cooldown before this candidate campaigns for them again. With
-    /// `all`, the candidate has no share of the set meanwhile. Otherwise a balanced set caps the cooldown,
-    /// because other members would hand over elections that this candidate does not take.
+    /// Hands over the elections with these `names`, or else all, and stays out of them for a time after their
+    /// release. That includes elections that join later. Returns the time, which a balanced set caps if an operator
+    /// names elections, because other members would hand over elections that this candidate does not take.
+    ///
+    /// Must be called within a tokio runtime that lasts as long as the elections.
     #[must_use]
-    pub fn resign(&self, entries: &[Arc<ElectionEntry>], all: bool, requested: Duration) -> Duration {
+    pub fn resign(&self, names: Option<&[&str]>, cause: Absence, requested: Duration) -> Duration {
         let is_balanced = matches!(self.shared.mode, Mode::Set { weight: Some(_) });
-        let cooldown = if is_balanced && !all {
+        let time = if is_balanced && names.is_some() && cause == Absence::Requested {
             requested.min(self.shared.candidate_info.ttl / RESIGN_COOLDOWN_TTL_DIVISOR)
         } else {
             requested
         };
-        self.shared.cooldowns.extend((!all).then(|| entries.iter().map(|entry| entry.name())), cooldown);
-        for entry in entries {
-            entry.resign(cooldown);
-        }
-        cooldown
+        self.shared.resignations.begin(names, cause, time);
+        time
     }
 
-    /// Ends the cooldown that [`Self::resign`] has begun for `entries`. With `all`, also that of the whole
-    /// set.
-    pub fn cancel_resignation(&self, entries: &[Arc<ElectionEntry>], all: bool) {
-        for entry in entries {
-            entry.work.report(WorkEvent::RequestCancelled);
-            entry.resigner.cancel();
-        }
-        self.shared.cooldowns.cancel((!all).then(|| entries.iter().map(|entry| entry.name())));
+    /// Ends the resignations that operators have requested for these `names`, or else all that they have
+    /// requested. A handover that has begun goes on.
+    pub fn cancel_resignation(&self, names: Option<&[&str]>) {
+        self.shared.resignations.cancel(names);
     }
 
-    /// Whether a cooldown for all elections lasts at `now`.
+    /// Whether a resignation of all elections lasts.
     #[must_use]
-    pub fn has_resigned_all(&self, now: Moment) -> bool {
-        self.shared.cooldowns.covers_all(now)
+    pub fn has_resigned_all(&self) -> bool {
+        self.shared.resignations.covers_all()
     }
 
-    /// Waits for the end of an election's cooldown from [`Self::resign`], for callers that start campaigns
-    /// themselves.
-    pub async fn wait_for_cooldown(&self, entry: &ElectionEntry) {
-        self.shared.cooldowns.wait_until_over(entry.name(), || entry.set_repeats_campaigns(false)).await;
+    /// Returns when no resignation covers the election.
+    pub async fn wait_while_resigned(&self, entry: &ElectionEntry) {
+        self.shared.resignations.wait_until_over(entry.name()).await;
     }
 
-    /// Whether this candidate wants no share of the set at `now`: it has resigned all elections, is stuck in
-    /// one, or its worker is not healthy.
+    /// Whether this candidate wants no share of the set: it has resigned all elections, is stuck in
+    /// one, could not write its status file, or its worker is not healthy.
     #[must_use]
-    pub fn declines_share_of_elections(&self, now: Moment) -> bool {
-        self.has_resigned_all(now)
+    pub fn declines_share_of_elections(&self) -> bool {
+        self.has_resigned_all()
+            || self.shared.resignations.has_cause(Absence::StatusFileLapsed)
             || self.shared.is_unhealthy.load(Ordering::Relaxed)
             || WorkHandle::was_any_work_stuck()
                 && self.shared.entries.borrow().values().any(|entry| entry.handle.view().work.is_stuck())

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use quorate_proto::{Now, Term, whole_ms};
 use quorate_runtime::{
-    CooldownCause, ElectionView, Ending, HistoryEntry, Leader, Pause, Phase, Role, VoterChangeStatus,
-    WallTime, WorkState, voter_change,
+    ElectionView, Ending, HistoryEntry, Leader, Pause, Phase, Role, VoterChangeStatus, WallTime, WorkState,
+    voter_change,
 };
 use serde::Serialize;
 
@@ -145,11 +145,7 @@ impl Summary {
             knowledge: LeaderKnowledge::new(view, now),
             reserved: view.is_reserved(now.at),
             work: entry.leader_work(view, now.at),
-            backs_off: phase == Phase::Resigned
-                && matches!(
-                    view.work.cooldown_cause(),
-                    Some(CooldownCause::WorkFailed | CooldownCause::CommandEnded)
-                ),
+            backs_off: phase == Phase::Resigned && view.work.cooldown_cause().is_some() && !entry.is_absent(),
             pause: view.steering.pause.clone(),
         }
     }

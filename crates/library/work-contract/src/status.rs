@@ -25,8 +25,6 @@ pub enum WorkEvent {
     /// Sets whether a leadership has ended, but something that publishes it, such as a pod label, was not
     /// withdrawn in time.
     Stuck(bool),
-    /// The status file shows a new leadership, so that an earlier lapse explains no further cooldown.
-    StatusFileOpened,
     /// The work of this term has a new state. [`WorkState::Failed`] is final for the term.
     State(Term, WorkState),
     /// The work of this term has failed. The first cause of a term counts.
@@ -41,11 +39,8 @@ pub enum WorkEvent {
     Result(Term, RunResult),
     /// The job of this term is not run again. Reported before the lease is released.
     JobEnded(Term, JobEnd),
-    /// The candidate stops campaigning for a while, for the given cause. The end of a command replaces
-    /// neither a resign request that is still running, nor a lapse of the status file.
+    /// The candidate stops campaigning for a while, because its command has ended.
     Cooldown(CooldownCause),
-    /// An operator has cancelled the cooldown of a resign request.
-    RequestCancelled,
     /// The [`WorkResults`] so far have been counted for a rollout, and are cleared.
     ResultsCounted,
 }
@@ -56,10 +51,7 @@ pub struct WorkStatus {
     is_preparing: bool,
     is_worker_unhealthy: bool,
     is_stuck: bool,
-    /// The cause of the last cooldown that did not follow the end of a command.
-    imposed_cooldown: Option<CooldownCause>,
-    /// The cause of the last cooldown that followed the end of a command.
-    own_cooldown: Option<CooldownCause>,
+    cooldown_cause: Option<CooldownCause>,
     /// The state of the supervised command. `None` if the candidate has no command, so that only the lease
     /// counts.
     command: Option<Command>,
@@ -92,10 +84,6 @@ struct TermWork {
 /// Why a candidate does not campaign for a while.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CooldownCause {
-    /// The candidate was asked to resign, and not to campaign before the given instant.
-    Request(Moment),
-    /// The candidate has resigned, because it could not write its status file.
-    StatusFileLapsed,
     /// The candidate's command has exited without an error.
     CommandEnded,
     /// The candidate's work has failed.
@@ -123,13 +111,7 @@ impl WorkStatus {
             (WorkEvent::Preparing(value), _) => self.is_preparing = value,
             (WorkEvent::WorkerUnhealthy(value), _) => self.is_worker_unhealthy = value,
             (WorkEvent::Stuck(value), _) => self.is_stuck = value,
-            (WorkEvent::Cooldown(cause), _) => self.cool_down(cause, now),
-            (WorkEvent::RequestCancelled, _) => {
-                self.imposed_cooldown.take_if(|cause| matches!(cause, CooldownCause::Request(_)));
-            }
-            (WorkEvent::StatusFileOpened, _) => {
-                self.imposed_cooldown.take_if(|cause| *cause == CooldownCause::StatusFileLapsed);
-            }
+            (WorkEvent::Cooldown(cause), _) => self.cooldown_cause = Some(cause),
             (WorkEvent::CommandExpected, command) => *command = Some(Command::default()),
             (_, None) => {}
             (WorkEvent::StartAllowance(time), Some(command)) => command.start_allowance = time,
@@ -261,26 +243,13 @@ impl WorkStatus {
     /// The cause of the present or the last cooldown.
     #[must_use]
     pub fn cooldown_cause(&self) -> Option<CooldownCause> {
-        self.imposed_cooldown.or(self.own_cooldown)
+        self.cooldown_cause
     }
 
     /// How work has ended since [`WorkEvent::ResultsCounted`].
     #[must_use]
     pub fn results(&self) -> WorkResults {
         self.command.map_or_default(|command| command.results)
-    }
-
-    fn cool_down(&mut self, cause: CooldownCause, now: Moment) {
-        match cause {
-            CooldownCause::Request(_) | CooldownCause::StatusFileLapsed => {
-                self.imposed_cooldown = Some(cause);
-            }
-            CooldownCause::CommandEnded | CooldownCause::WorkFailed => {
-                self.imposed_cooldown
-                    .take_if(|one| matches!(one, CooldownCause::Request(until) if !now.is_before(*until)));
-                self.own_cooldown = Some(cause);
-            }
-        }
     }
 
     fn work_in_term(&self, term: Term) -> Option<TermWork> {
@@ -352,7 +321,7 @@ impl WorkResults {
 
 #[cfg(test)]
 mod tests {
-    use super::WorkEvent::{Cooldown, Crashed, Failed, Result, ResultsCounted, RetryAt, State, Stuck};
+    use super::WorkEvent::{Crashed, Failed, Result, ResultsCounted, RetryAt, State, Stuck};
     use super::WorkState::{Ready, Starting};
     use super::*;
     use crate::Margins;
@@ -409,31 +378,5 @@ mod tests {
         assert_eq!((early.has_completed, early.cause), (false, Some(FailureCause::Exit { code: 0 })));
         assert!(after(&[State(7, Ready), Result(7, COMPLETED)]).results().has_completed);
         assert!(!after(&[State(7, Ready), Result(7, COMPLETED), ResultsCounted]).results().has_completed);
-    }
-
-    #[test]
-    fn work_failure_does_not_replace_unexpired_resign_request_as_cooldown_cause() {
-        let cause = |until| {
-            after(&[CooldownCause::Request(at(until)), CooldownCause::WorkFailed].map(Cooldown))
-                .cooldown_cause()
-        };
-        assert_eq!(cause(9), Some(CooldownCause::Request(at(9))));
-        assert_eq!(cause(2), Some(CooldownCause::WorkFailed));
-    }
-
-    #[test]
-    fn lapsed_status_file_is_cooldown_cause_until_next_request_or_leadership() {
-        use CooldownCause::{Request, StatusFileLapsed, WorkFailed};
-        let cause = |event| after(&[Cooldown(StatusFileLapsed), event]).cooldown_cause();
-        assert_eq!(
-            [Cooldown(WorkFailed), WorkEvent::RequestCancelled].map(cause),
-            [Some(StatusFileLapsed); 2]
-        );
-        assert_eq!(cause(Cooldown(Request(at(9)))), Some(Request(at(9))));
-        assert_eq!(cause(WorkEvent::StatusFileOpened), None);
-
-        let mut without_command = WorkStatus::default();
-        without_command.apply(Cooldown(StatusFileLapsed), at(0));
-        assert_eq!(without_command.cooldown_cause(), Some(StatusFileLapsed));
     }
 }

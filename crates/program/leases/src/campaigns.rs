@@ -85,15 +85,16 @@ impl Campaigns {
         };
         candidate.keep_alive_task = None;
 
-        let is_in_cooldown =
-            with_optional_timeout(left(), self.directory.wait_for_cooldown(&candidate.entry)).await.is_none();
+        let is_resigned = with_optional_timeout(left(), self.directory.wait_while_resigned(&candidate.entry))
+            .await
+            .is_none();
         let election = candidate.election.as_mut().ok_or(Error::NoRuntime)?;
         let won = match left() {
             None => {
                 candidate.entry.set_repeats_campaigns(false);
                 Ok(election.campaign().await?)
             }
-            Some(_) if is_in_cooldown => {
+            Some(_) if is_resigned => {
                 let message =
                     format!("`quorate resign` keeps this agent from campaigning for {name}: ask again");
                 Err(Refusal::failed(LeaseFailure::Paused, message))

@@ -120,22 +120,3 @@ fn withdrawn_candidate_only_polls_until_campaign_resumes() {
     sim.advance(TTL / 10);
     assert!(sim.leads(0), "a released lease is taken at once, by who has watched it all the time");
 }
-
-#[test]
-fn cooldown_can_be_shortened_before_and_after_lease_release() {
-    let limit = Event::LimitCooldown { to: TTL };
-    for events in [[limit, Event::WorkStopped], [Event::WorkStopped, limit]] {
-        let mut sim = Simulator::with_leader(3, 1, Mutation::none());
-        sim.send_event(0, limit);
-        assert!(sim.leads(0));
-        sim.ignore_stop_requests(0);
-        sim.resign(0, Cooldown::For(100 * TTL));
-        for event in events {
-            sim.send_event(0, event);
-        }
-        sim.advance(TTL * 9 / 10);
-        assert!(!sim.leads(0));
-        sim.advance(TTL / 5);
-        assert!(sim.leads(0));
-    }
-}

@@ -232,6 +232,8 @@ impl<W: Work> Driver<W> {
             }
         }
         self.stop_work(now, reason);
-        self.leadership.publish_cooldown(&self.reporter);
+        if self.leadership.is_resigning() {
+            self.publish_cooldown();
+        }
     }
 }

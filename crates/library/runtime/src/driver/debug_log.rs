@@ -67,9 +67,6 @@ impl DebugLog {
             Event::Resign { cooldown: Cooldown::For(cooldown) } => {
                 debug!(parent: span, cooldown_ms = whole_ms(cooldown), "asked to hand over");
             }
-            Event::LimitCooldown { to } => {
-                debug!(parent: span, to_ms = whole_ms(to), "asked to shorten the cooldown");
-            }
             Event::Campaign => debug!(parent: span, "asked to campaign"),
             Event::Defer { by: Duration::MAX } => {
                 debug!(parent: span, "asked to defer to others without a limit");

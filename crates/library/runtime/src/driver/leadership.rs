@@ -4,19 +4,14 @@
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use quorate_host::clock;
-use quorate_proto::{Candidate, Cooldown, EndReason, Moment, Now, Term, whole_ms};
+use quorate_proto::{Candidate, EndReason, Moment, Now, Term, whole_ms};
 use quorate_work_contract::Claim;
 
 use super::follow_ups::FollowUp;
 use super::reporter::{ACTIONS_TARGET, Reporter, milliseconds};
 use crate::interfaces::{BoxFuture, Work};
 use crate::metrics_sink::{AttemptResult, ElectionReason, MetricEvent, end_reason_str};
-use crate::observed::CandidateActivity;
 use crate::renewals::Renewals;
-
-/// Resign, and campaign again at once.
-pub(super) const NO_COOLDOWN: Cooldown = Cooldown::For(Duration::ZERO);
 
 pub(super) struct Leadership<W> {
     work: W,
@@ -28,10 +23,8 @@ pub(super) struct Leadership<W> {
     /// The term of an ended leadership whose release has yet to be reported as acknowledged or timed out at
     /// every voter.
     releasing_term: Option<Term>,
-    /// The cooldown of a requested resignation, until the leadership has ended.
-    resignation_cooldown: Option<Cooldown>,
-    /// The end of the cooldowns that no operator has requested, as after failed work.
-    own_cooldown_ends: Moment,
+    /// Whether a resignation was requested, until the leadership has ended.
+    is_resigning: bool,
     /// Whether the leadership is ending because its soft deadline has passed, instead of on request.
     missed_soft_deadline: bool,
     renewals: Renewals,
@@ -65,8 +58,7 @@ impl<W: Work> Leadership<W> {
             drain_timeout,
             term: None,
             releasing_term: None,
-            resignation_cooldown: None,
-            own_cooldown_ends: Moment::default(),
+            is_resigning: false,
             missed_soft_deadline: false,
             renewals: Renewals::new(ttl),
         }
@@ -86,12 +78,12 @@ impl<W: Work> Leadership<W> {
     }
 
     pub(super) fn is_resigning(&self) -> bool {
-        self.resignation_cooldown.is_some()
+        self.is_resigning
     }
 
     /// Whether the work runs, and nobody has asked to end the leadership.
     pub(super) fn is_steady(&self) -> bool {
-        matches!(self.work_state, WorkState::Running) && self.resignation_cooldown.is_none()
+        matches!(self.work_state, WorkState::Running) && !self.is_resigning
     }
 
     pub(super) fn is_work_idle(&self) -> bool {
@@ -161,7 +153,7 @@ impl<W: Work> Leadership<W> {
             // After the hard deadline, watchers consider the leadership over, so the term must not resume.
             tracing::warn!(target: ACTIONS_TARGET, election = %reporter.election(), term = claim.term,
                 "a renewal was acknowledged too late to continue: handing over");
-            self.resignation_cooldown.get_or_insert(NO_COOLDOWN);
+            self.is_resigning = true;
             return Some(FollowUp::HandOver);
         }
         if !before.is_before_soft_deadline(now.at) && !claim.sealed {
@@ -171,49 +163,17 @@ impl<W: Work> Leadership<W> {
         None
     }
 
-    /// Records a request to resign. If there are several requests, the longest cooldown applies.
-    pub(super) fn begin_resigning(&mut self, cooldown: Cooldown) {
-        self.resignation_cooldown = self.resignation_cooldown.max(Some(cooldown));
+    pub(super) fn begin_resigning(&mut self) {
+        self.is_resigning = true;
     }
 
-    /// Records a cooldown that an operator cannot cancel.
-    pub(super) fn record_own_cooldown(&mut self, cooldown: Cooldown) {
-        if let Cooldown::For(time) = cooldown {
-            self.own_cooldown_ends = self.own_cooldown_ends.latest(clock::now().at.plus(time));
-        }
-    }
-
-    /// Removes the cooldowns of operators from the status, and returns what is left of the others.
-    pub(super) fn keep_only_own_cooldown(&mut self, reporter: &Reporter) -> Duration {
-        let left = self.own_cooldown_ends.observer_elapsed(clock::now().at);
-        if let Some(Cooldown::For(pending)) = &mut self.resignation_cooldown {
-            *pending = left.min(*pending);
-        }
-        reporter.handle.limit_cooldown(self.own_cooldown_ends);
-        left
-    }
-
-    /// Removes the cooldown from a pending resignation, because the candidate was asked to campaign again.
-    pub(super) fn cancel_cooldown(&mut self) {
-        self.resignation_cooldown = self.resignation_cooldown.map(|_| NO_COOLDOWN);
+    pub(super) fn end_resigning(&mut self) {
+        self.is_resigning = false;
     }
 
     /// Records that the soft deadline forces the next resignation, which is therefore reported as a loss.
     pub(super) fn record_soft_deadline_missed(&mut self) {
         self.missed_soft_deadline = true;
-    }
-
-    /// Publishes the cooldown of a requested resignation in the status, once the leadership has ended.
-    pub(super) fn publish_cooldown(&mut self, reporter: &Reporter) {
-        if self.is_leading() {
-            return;
-        }
-        let end = match self.resignation_cooldown.take() {
-            Some(Cooldown::Indefinite) => None,
-            Some(Cooldown::For(pause)) if !pause.is_zero() => Some(clock::now().at.plus(pause)),
-            Some(Cooldown::For(_)) | None => return,
-        };
-        reporter.handle.set_activity(CandidateActivity::Resigned(end));
     }
 
     /// Asks running work to stop. The actions for which clients were promised time count as work. Returns a

@@ -1,7 +1,7 @@
 //! Why a candidate could not lead now.
 
 use quorate_proto::Moment;
-use quorate_runtime::{CandidateControl, CooldownCause, ElectionView, InertReason, Phase};
+use quorate_runtime::{Absence, CandidateControl, CooldownCause, ElectionView, InertReason, Phase};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Obstacle {
@@ -39,16 +39,18 @@ impl Obstacle {
             _ if view.is_ending => Some(Self::Ending),
             // Reported before the lease is released, so that no candidate defers to this one.
             Phase::Stopping => Some(Self::HandingOver),
+            _ if let Some(absence) = control.absence() => Some(match absence {
+                Absence::Requested => Self::Resigned,
+                Absence::StatusFileLapsed => Self::StatusFileLapsed,
+            }),
             _ if !control.is_campaigning() => {
                 (is_past_startup && !control.repeats_campaigns()).then_some(Self::NotCampaigning)
             }
             // The next campaign has begun, and the election's task has yet to follow.
             Phase::Resigned if control.repeats_campaigns() => None,
-            Phase::Resigned => Some(match work.cooldown_cause() {
-                Some(CooldownCause::WorkFailed) => Self::WorkFailed,
-                Some(CooldownCause::CommandEnded) => Self::CommandEnded,
-                Some(CooldownCause::StatusFileLapsed) => Self::StatusFileLapsed,
-                Some(CooldownCause::Request(_)) | None => Self::Resigned,
+            Phase::Resigned => work.cooldown_cause().map(|cause| match cause {
+                CooldownCause::WorkFailed => Self::WorkFailed,
+                CooldownCause::CommandEnded => Self::CommandEnded,
             }),
             _ => None,
         }

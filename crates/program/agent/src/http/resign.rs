@@ -19,6 +19,7 @@ use futures_util::future::join_all;
 use quorate_host::{clock, files};
 use quorate_http::server::{Connection, Peer};
 use quorate_proto::{Moment, Term, whole_ms};
+use quorate_runtime::Absence;
 use quorate_steering::ElectionEntry;
 use subtle::ConstantTimeEq;
 
@@ -80,17 +81,15 @@ pub(super) async fn resign(
     };
     let entries = endpoints.requested_elections_with_slots(query)?;
 
+    let names: Vec<_> = entries.iter().map(|entry| entry.name()).collect();
+    let names = (!endpoints.targets_whole_set(query)).then_some(&names[..]);
+
     if cooldown.is_zero() {
         // The wait of `quorate agent` also covers elections that have no client now.
-        let names: BTreeSet<_> =
-            entries.iter().map(|entry| &entry.handle.candidate_info().election).collect();
-        let names_all = endpoints.leases.is_none() && names.len() == endpoints.directory.all().len();
-        return Ok(cancel_cooldown(
-            &endpoints,
-            &connection,
-            &entries,
-            names_all || endpoints.targets_whole_set(query),
-        ));
+        let is_all = |names: &&[&str]| {
+            endpoints.leases.is_none() && BTreeSet::from_iter(*names).len() == endpoints.directory.all().len()
+        };
+        return Ok(cancel_cooldown(&endpoints, &connection, names.filter(|names| !is_all(names))));
     }
 
     let is_election_set = endpoints.directory.is_election_set();
@@ -99,9 +98,7 @@ pub(super) async fn resign(
     let now = clock::now().at;
     let led = entries.iter().filter_map(|entry| Some((Arc::clone(entry), entry.handle.term(now)?)));
     let led: Vec<_> = led.collect();
-    let effective_cooldown =
-        endpoints.directory.resign(&entries, endpoints.targets_whole_set(query), cooldown);
-    let seconds = effective_cooldown.as_secs_f64();
+    let seconds = endpoints.directory.resign(names, Absence::Requested, cooldown).as_secs_f64();
 
     if let [(_, term), more @ ..] = &led[..] {
         let term = more.is_empty().then_some(*term);
@@ -120,21 +117,16 @@ pub(super) async fn resign(
     Ok(text_response(StatusCode::OK, format!("{who}; it does not campaign for {seconds} s")))
 }
 
-/// Ends the wait of earlier requests, and stops no work.
-fn cancel_cooldown(
-    endpoints: &Endpoints,
-    connection: &Connection,
-    entries: &[Arc<ElectionEntry>],
-    all: bool,
-) -> Response {
+/// Ends the wait of earlier requests for these names, or else for all. Stops no work.
+fn cancel_cooldown(endpoints: &Endpoints, connection: &Connection, names: Option<&[&str]>) -> Response {
     let directory = &endpoints.directory;
-    if !all && directory.is_election_set() && directory.has_resigned_all(clock::now().at) {
+    if names.is_some() && directory.has_resigned_all() {
         let message =
             "this candidate has resigned all its elections together: to end that wait, name no election";
         return text_response(StatusCode::BAD_REQUEST, message);
     }
     tracing::info!(peer = %connection.peer, "asked to campaign again");
-    directory.cancel_resignation(entries, all);
+    directory.cancel_resignation(names);
     text_response(StatusCode::OK, "any wait after `resign` is over: this candidate may campaign again")
 }
 

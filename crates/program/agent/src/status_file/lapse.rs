@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_host::clock;
-use quorate_proto::{Cooldown, EndReason, Moment, Term};
-use quorate_runtime::{BoxFuture, CooldownCause, WorkEvent};
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_runtime::{Absence, BoxFuture};
 use quorate_steering::{Directory, ElectionEntry};
 use quorate_supervisor::gate::{Gate, GateKind};
 use tokio::sync::watch;
@@ -67,7 +67,6 @@ impl Gate for StatusFileGate {
         self.writer.open(term);
         self.has_lapsed = Arc::default();
         let Some(entry) = self.directory.find(&self.election) else { return };
-        entry.work.report(WorkEvent::StatusFileOpened);
         let directory = self.directory.clone();
         let file_state = self.file_state.clone();
         let has_lapsed = Arc::clone(&self.has_lapsed);
@@ -77,10 +76,9 @@ impl Gate for StatusFileGate {
                 "handing over: the deadline in the status file has passed, because writing statusFile hangs or fails");
             has_lapsed.store(true, Ordering::Relaxed);
             // Do not campaign for a TTL, so that another candidate can take over even if the next write
-            // happens to succeed. The second request keeps `resign --for 0` from ending that wait.
-            let cooldown = directory.resign(&[Arc::clone(&entry)], true, directory.candidate_info().ttl);
-            entry.resigner.resign(Cooldown::For(cooldown));
-            entry.work.report(WorkEvent::Cooldown(CooldownCause::StatusFileLapsed));
+            // happens to succeed.
+            let ttl = directory.candidate_info().ttl;
+            let _ = directory.resign(Some(&[entry.name()]), Absence::StatusFileLapsed, ttl);
         });
     }
 
