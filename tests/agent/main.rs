@@ -27,6 +27,7 @@ mod reserved;
 mod resign;
 mod run;
 mod sets;
+mod slots;
 mod upgrade;
 mod verify;
 mod witnesses;

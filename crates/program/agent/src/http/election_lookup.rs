@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use quorate_host::clock;
+use quorate_redis::without_slot;
 use quorate_steering::ElectionEntry;
 use url::form_urlencoded;
 
@@ -60,6 +62,24 @@ impl Endpoints {
             entries.extend(slots);
         }
         Ok(entries)
+    }
+
+    /// Like [`Self::single_election`], but under `--limit` returns the slot that this process holds, or else
+    /// slot 0.
+    pub(super) fn held_election(&self, query: Option<&str>) -> Result<Arc<ElectionEntry>, ErrorResponse> {
+        let slots = self.requested_elections_with_slots(query)?;
+        let [first, _, ..] = &slots[..] else { return self.single_election(query) };
+        let is_slot = |entry: &Arc<ElectionEntry>| without_slot(entry.name()) == first.name();
+        if !slots.iter().all(is_slot) {
+            return self.single_election(query);
+        }
+        // The command runs for the slot that was won first. A second one is held only until its release.
+        let now = clock::now().at;
+        let held_for = |slot: &&Arc<ElectionEntry>| {
+            slot.handle.view().valid_claim(now).map(|claim| now.observer_elapsed(claim.since))
+        };
+        let held = slots.iter().filter(|slot| held_for(slot).is_some()).max_by_key(held_for);
+        Ok(Arc::clone(held.unwrap_or(first)))
     }
 
     /// The single election that a request is about. Fails unless the request identifies exactly one election

@@ -22,7 +22,7 @@ pub(super) async fn verify(
     State(endpoints): State<Endpoints>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let entry = endpoints.single_election(query.as_deref())?;
+    let entry = endpoints.held_election(query.as_deref())?;
     let term = parse_term(query.as_deref())?;
     let info = entry.handle.candidate_info();
     let max = leader_validity(info.ttl).saturating_sub(info.margins.fence_margin);
