@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_admin::pause::{self, PauseError, PauseEvent, PauseOptions, PauseReport};
+use quorate_admin::pause::{self, PauseError, PauseEvent, PauseOptions, PauseReport, UnknownName};
 use quorate_admin::wording::{abbreviate_names, join_names, leader_with_term};
 use quorate_config::{Config, LoadedConfig, duration};
 use quorate_runtime::{HELD_ON_FORMER_SERVER, Leader, printable};
@@ -23,6 +23,9 @@ pub(super) struct PauseArguments {
     /// The reason for the pause, shown in the status and the log; at most 200 characters
     #[arg(long, value_name = "TEXT", value_parser = parse_reason)]
     reason: Option<String>,
+    /// Exit with 0 also if the name has neither candidates nor history, as for a cron job whose history was lost
+    #[arg(long)]
+    allow_unused: bool,
     #[command(flatten)]
     pub(super) common: CommonArguments,
 }
@@ -67,7 +70,7 @@ The leader stops its work, and nobody campaigns until the time is up, or until `
 nobody leads. The locks of libraries and agents are not paused: with --all, one that is still held counts as a leader. \
 If the voters' user lacks HSCAN, --all cannot wait, and exits with 75.
 
-Exits with 0 when nobody leads and the pause is still in force, 69 if fewer than a quorum of voters respond or they store another list of voters, and 75 if the pause has ended, or if somebody still leads although the time to \
+Exits with 0 when nobody leads and the pause is still in force, 1 if nobody uses the name (with --all, the key prefix), 69 if fewer than a quorum of voters respond or they store another list of voters, and 75 if the pause has ended, or if somebody still leads although the time to \
 stop the work (timing.drainTimeout) is over.";
 
 const RESUME_EXAMPLES: &str = "\
@@ -113,7 +116,7 @@ impl CommonArguments {
 }
 
 pub(super) fn execute(loaded: LoadedConfig, arguments: &PauseArguments) -> anyhow::Result<Exit> {
-    let PauseArguments { lasts, reason, common } = arguments;
+    let PauseArguments { lasts, reason, allow_unused, common } = arguments;
     let config = print_warnings(loaded);
     let pausing = pause::pause(&config, common.options(), *lasts, reason.clone(), |event| {
         print_event(event, common, &config)
@@ -122,7 +125,8 @@ pub(super) fn execute(loaded: LoadedConfig, arguments: &PauseArguments) -> anyho
         Ok(report) => report,
         Err(error) => return Ok(output::fail(&error, exit_code(&error))),
     };
-    match (common.output, report.took_ms) {
+    let is_refused = report.unused.is_some() && !allow_unused;
+    match (common.output, report.took_ms.filter(|_| !is_refused)) {
         (OutputFormat::Json, _) => output::print_json(&report)?,
         (OutputFormat::Text, Some(took)) => output::print(&format!("nobody leads, seen after {took} ms\n"))?,
         (OutputFormat::Text, None) => {}
@@ -130,7 +134,30 @@ pub(super) fn execute(loaded: LoadedConfig, arguments: &PauseArguments) -> anyho
     if report.suspends_trials {
         output::print_error(NO_TRIAL_WARNING);
     }
-    Ok(Exit::Success)
+    if let Some(unknown) = &report.unused {
+        output::print_error(&unused_text(unknown, arguments, &config));
+    }
+    Ok(if is_refused { Exit::Failed } else { Exit::Success })
+}
+
+/// Says that a pause stops no work, and what may have been meant.
+fn unused_text(unknown: &UnknownName, arguments: &PauseArguments, config: &Config) -> String {
+    let PauseArguments { allow_unused, common, .. } = arguments;
+    let effect = if common.dry_run { "would stop no work" } else { "is stored, but stops no work" };
+    let cause = if common.all {
+        "no candidate has used this key prefix at these voters".to_owned()
+    } else {
+        format!("these voters show neither candidates nor history for {}", config.election)
+    };
+    let remedy = if unknown.suggestions.is_empty() {
+        "check that the candidates have the same name, voters, database and keyPrefix.".to_owned()
+    } else {
+        format!("did you mean {}?", printable(&unknown.suggestions.join(", or ")))
+    };
+    if *allow_unused {
+        return format!("warning: the pause {effect}: {cause}; {remedy}");
+    }
+    format!("the pause {effect}: {cause}; {remedy} If the work has yet to start, give --allow-unused")
 }
 
 pub(super) fn resume(
@@ -203,14 +230,6 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
         PauseEvent::NobodyLeads => output::print_error(
             "nobody leads this election now; `quorate history --all` shows the names of others",
         ),
-        PauseEvent::UnknownName { suggestion } => {
-            let remedy = suggestion
-                .map_or_else(|| "check the name".to_owned(), |name| format!("did you mean {name}?"));
-            output::print_error(&format!(
-                "warning: {} has neither candidates nor history, so this pause stops no work; {remedy}",
-                config.election
-            ));
-        }
         PauseEvent::EmptyVoters => output::print_error(
             "these voters store nothing for this key prefix; do the candidates have the same voters and keyPrefix? \
              Or has an address just moved?",

@@ -146,7 +146,7 @@ fn last_of_many_elections_obeys_switchover_priority_and_pause() {
 #[ignore = "tier 3"]
 fn campaigns_started_while_paused_batch_reads_and_wait() {
     let servers = Voters::warmed_up(3, TTL);
-    command(&servers, 0, &["pause", "--all", "--for=1h"]).unwrap();
+    command(&servers, 0, &["pause", "--all", "--for=1h", "--allow-unused"]).unwrap();
     let server = &servers.servers[0];
     log_all_commands(server);
     servers.stop(2..3);

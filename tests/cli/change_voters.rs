@@ -143,7 +143,7 @@ fn terms_and_pause_migrate_without_running_candidates() {
     drop((standby.terminate(), leader.terminate()));
 
     servers.get("b").command(&["HSET", MEMORY, ":highest", &FAR_FUTURE_TERM.to_string()]).unwrap();
-    let pause = ["pause", "--election=paused", "--for=1h", "--reason=moving"];
+    let pause = ["pause", "--election=paused", "--for=1h", "--reason=moving", "--allow-unused"];
     servers.lists("", "abc").with_long_timeouts().succeeds(&pause);
 
     let begun = boot_time();

@@ -139,8 +139,8 @@ fn documented_rights_suffice_to_list_elections_sets_and_locks() {
 #[test]
 fn never_led_elections_are_found_by_pause_or_candidates() {
     let fixture = ListingFixture::new();
-    fixture.succeeds(&["pause", "--election=reports", "--for=1h"]);
-    fixture.succeeds(&["pause", "--all", "--for=1h"]);
+    fixture.succeeds(&["pause", "--election=reports", "--for=1h", "--allow-unused"]);
+    fixture.succeeds(&["pause", "--all", "--for=1h", "--allow-unused"]);
     let _single = fixture.candidate("single", "50% done");
     let _set = fixture.candidate("member", "shard-{0..1}");
     fixture.wait_for_elections(&json!([["50% done", "vacant", 1], ["reports", "vacant", 0]]));

@@ -36,10 +36,10 @@ fn run_for_election(election: &str, voters: &Voters, words: &[&str]) -> CliOutpu
 #[ignore = "tier 2"]
 fn resumed_pauses_neither_block_requests_nor_evict_pauses() {
     let voters = Voters::warmed_up(3, LONG_TTL);
-    assert_eq!(run_for_election("reports", &voters, &["pause", "--for=1h"]).code, Some(0));
+    assert_eq!(run_for_election("reports", &voters, &["pause", "--for=1h", "--allow-unused"]).code, Some(0));
     prepend_notes(&voters, REQUESTS_KEY, tenant_pauses(250, &Value::Null));
     let _candidates = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
-    let paused = run_for_election("billing", &voters, &["pause", "--for=1h"]);
+    let paused = run_for_election("billing", &voters, &["pause", "--for=1h", "--allow-unused"]);
     assert_eq!(paused.code, Some(0), "{paused:?}");
     wait_until_eligible(&voters, "b");
     let switched = quorate("switchover", &voters, &["--to=b"]);
@@ -101,7 +101,7 @@ fn frequent_job_does_not_evict_other_history() {
 #[test]
 fn process_started_while_paused_warns_once() {
     let voters = Voters::warmed_up(3, LONG_TTL);
-    assert_eq!(quorate("pause", &voters, &["--for=1h", "--all"]).code, Some(0));
+    assert_eq!(quorate("pause", &voters, &["--for=1h", "--allow-unused", "--all"]).code, Some(0));
     let directory = tempfile::tempdir().unwrap();
     let names = directory.path().join("names");
     super::table::replace(&names, "shard-0");

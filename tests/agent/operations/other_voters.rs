@@ -33,7 +33,7 @@ fn commands_reject_misnamed_voters_without_writing() {
 #[ignore = "tier 2"]
 fn resume_and_pause_all_warn_about_unused_voters() {
     let voters = Voters::new(3);
-    for (command, more) in [("resume", &[][..]), ("pause", &["--all", "--for", "1m"])] {
+    for (command, more) in [("resume", &[][..]), ("pause", &["--all", "--for", "1m", "--allow-unused"])] {
         let ended = quorate(command, &voters, more);
         assert!(ended.code == Some(0) && ended.err.contains("these voters store nothing"), "{ended:?}");
     }

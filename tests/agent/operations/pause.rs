@@ -146,7 +146,8 @@ fn standby_notified_late_of_pause_does_not_lead() {
     eventually("the standby is ready", || far.code("/readyz?role=standby") == 200);
     links[2].cut();
     // Any wish of the key prefix lets it look. Then it waits for the silent voter, and hears nothing.
-    let other = run_cli(process::quorate(&["pause", "--election=other", "--for=1h"], voters.urls()));
+    let other = ["pause", "--election=other", "--for=1h", "--allow-unused"];
+    let other = run_cli(process::quorate(&other, voters.urls()));
     assert!(other.code == Some(0) && other.err.contains("nobody leads this election now"), "{other:?}");
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
     eventually("it knows", || far.status()["phase"] == "paused");
@@ -219,7 +220,7 @@ fn pause_that_is_resumed_after_work_stops_exits_75() {
 #[test]
 fn resume_reports_unreachable_voter() {
     let voters = Voters::warmed_up(3, TTL);
-    assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
+    assert_eq!(quorate("pause", &voters, &["--for=1h", "--allow-unused"]).code, Some(0));
     voters.stop(2..3);
     let resumed = quorate("resume", &voters, &[]);
     assert!(resumed.code == Some(0) && resumed.err.starts_with("quorate: c: "), "{resumed:?}");
@@ -228,27 +229,65 @@ fn resume_reports_unreachable_voter() {
 #[test]
 fn second_pause_does_not_shorten_first() {
     let voters = Voters::warmed_up(3, TTL);
-    let first = quorate("pause", &voters, &["--for=2h", "--reason=migration"]);
-    let second = quorate("pause", &voters, &["--for=12s", "--reason=backup"]);
+    let first = quorate("pause", &voters, &["--for=2h", "--allow-unused", "--reason=migration"]);
+    let second = quorate("pause", &voters, &["--for=12s", "--allow-unused", "--reason=backup"]);
     assert!(
         second.code == Some(0) && second.err.contains("migration; that pause lasts longer"),
         "{second:?}"
     );
     assert_eq!(first.out.lines().next(), second.out.lines().next());
-    quorate("pause", &voters, &["--for=3h", "--all"]);
-    assert!(quorate("pause", &voters, &["--for=12s"]).err.contains("all elections are already paused"));
+    quorate("pause", &voters, &["--for=3h", "--allow-unused", "--all"]);
+    assert!(
+        quorate("pause", &voters, &["--for=12s", "--allow-unused"])
+            .err
+            .contains("all elections are already paused")
+    );
 }
 
 #[test]
 fn pause_and_resume_report_missing_quorum() {
     let voters = Voters::warmed_up(3, TTL);
-    let refused = quorate_without_right((2, "set"), "pause", &voters, &["--for=1h"]);
+    let refused = quorate_without_right((2, "set"), "pause", &voters, &["--for=1h", "--allow-unused"]);
     assert!(refused.code == Some(69) && refused.err.contains("it may still take effect"), "{refused:?}");
-    assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
+    assert_eq!(quorate("pause", &voters, &["--for=1h", "--allow-unused"]).code, Some(0));
     let refused = quorate_without_right((2, "set"), "resume", &voters, &[]);
     assert!(refused.code == Some(69) && refused.err.contains("may not see it; try again"), "{refused:?}");
-    let unsure = quorate_without_right((2, "hscan"), "pause", &voters, &["--for=1h", "--all"]);
+    let unsure =
+        quorate_without_right((2, "hscan"), "pause", &voters, &["--for=1h", "--allow-unused", "--all"]);
     assert!(unsure.code == Some(75) && unsure.err.contains("work may still be stopping"), "{unsure:?}");
+}
+
+#[test]
+fn pause_of_unused_name_is_stored_but_fails() {
+    const NAME: &str = "shop/deployment/billing";
+    let voters = Voters::warmed_up(3, TTL);
+    let agent = Launch::new("agent", voters.urls(), TTL).election(NAME).start();
+    let run = |words: &[&str], urls| {
+        let mut line = process::quorate(words, urls);
+        line.arg(format!("--ttl={}ms", TTL.as_millis()));
+        run_cli(line)
+    };
+    eventually("it has written its history", || run(&["history", NAME], voters.urls()).out.contains("agent"));
+
+    for _repeated in 0..2 {
+        let paused = run(&["pause", "billing", "--for=1h"], voters.urls());
+        assert_eq!(paused.code, Some(1), "{paused:?}");
+        assert!(paused.err.contains("is stored") && paused.err.contains(&format!("did you mean {NAME}?")));
+        assert!(!paused.out.contains("nobody leads"), "{paused:?}");
+    }
+    assert!(voters.servers.iter().all(has_operator_requests));
+    let allowed = run(&["pause", "billing", "--for=1h", "--allow-unused", "--output=json"], voters.urls());
+    assert!(allowed.code == Some(0) && allowed.json()["isUnused"] == true, "{allowed:?}");
+
+    for subject in [NAME, "--all"] {
+        let other_database = voters.urls().into_iter().map(|(name, url)| (name, format!("{url}/1")));
+        let paused = run(&["pause", subject, "--for=1h"], other_database.collect());
+        assert!(paused.code == Some(1) && paused.err.contains("stops no work"), "{paused:?}");
+    }
+
+    // A history is enough, as for a cron job between its runs.
+    agent.terminate();
+    assert_eq!(run(&["pause", NAME, "--for=1h"], voters.urls()).code, Some(0));
 }
 
 #[test]
@@ -263,15 +302,10 @@ fn dry_run_or_rejected_pause_writes_nothing() {
     assert!(rehearsed.code == Some(0) && rehearsed.out.ends_with(&reported), "{rehearsed:?}");
 
     eventually("it has written its history", || quorate("history", &voters, &[]).out.contains("agent"));
-    let mut mistyped =
-        process::quorate(&["pause", "--election=ordes", "--for=1h", "--dry-run"], voters.urls());
-    let reported = String::from_utf8(mistyped.output().unwrap().stderr).unwrap();
-    assert!(reported.contains("nobody leads this election now; `quorate history --all`"), "{reported}");
-    assert!(
-        reported.contains("ordes has neither candidates nor history")
-            && reported.contains("did you mean orders?"),
-        "{reported}"
-    );
+    let mistyped = process::quorate(&["pause", "--election=ordes", "--for=1h", "--dry-run"], voters.urls());
+    let mistyped = run_cli(mistyped);
+    assert_eq!(mistyped.code, Some(1), "{mistyped:?}");
+    assert!(mistyped.err.contains("would stop no work") && mistyped.err.contains("did you mean orders?"));
     assert!(!voters.servers.iter().any(has_operator_requests));
 
     for (more, reported) in [
@@ -344,7 +378,7 @@ fn new_candidate_ignores_retired_voters_when_reading_pause() {
         present.servers.iter().map(|server| Forwarder::slow(server.port(), Duration::from_millis(30)));
     let links: Vec<_> = links.collect();
     let urls = || ["d", "e", "f"].into_iter().zip(links.iter().map(Forwarder::url)).collect::<Vec<_>>();
-    assert_eq!(run_cli(cli_command_at("pause", urls(), &["--for=1h"])).code, Some(0));
+    assert_eq!(run_cli(cli_command_at("pause", urls(), &["--for=1h", "--allow-unused"])).code, Some(0));
     former.servers[2].kill();
     // So the retired voters are the first majority to answer, and a read of all takes long.
     links[2].cut();

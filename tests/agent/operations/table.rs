@@ -192,7 +192,12 @@ fn commands_work_on_set_with_changing_names() {
         launch.environment("QUORATE_ELECTION_FILE", names.to_str().unwrap())
     });
     let added = removed.for_election("added");
-    assert!(added.run_expecting(0, &["pause", "--for=1h"]).err.contains("nobody leads this election now"));
+    assert!(
+        added
+            .run_expecting(0, &["pause", "--for=1h", "--allow-unused"])
+            .err
+            .contains("nobody leads this election now")
+    );
     replace(&names, "kept\nadded");
     for agent in &both {
         eventually("it starts paused", || {

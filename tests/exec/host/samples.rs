@@ -222,7 +222,9 @@ fn sample_configs_start_without_warnings() {
 
         for yaml in [common, &preferred] {
             machine.configure(yaml);
-            for command in ["check", "status", "history", "pause --for 1m", "resume", "resign --all"] {
+            for command in
+                ["check", "status", "history", "pause --for 1m --allow-unused", "resume", "resign --all"]
+            {
                 stdout_of(&mut machine.shell(&format!("quorate {command}")));
             }
         }

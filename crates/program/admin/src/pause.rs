@@ -22,9 +22,10 @@ use crate::client::{
     AdminClient, QuorumError, REPORT_WAIT_AFTER, VoterFailure, leader, may_have_leader, operator_identity,
 };
 use crate::status::all::namespaces;
-use crate::status::report::State;
+use crate::status::report::{Report, State};
 use crate::status::voter::VoterCondition;
 use crate::unknown_name;
+pub use crate::unknown_name::UnknownName;
 use crate::wording::describe_reserved;
 
 /// Extra wait for candidates that miss the notification of a pause. They read the pause within 15 s, and
@@ -45,11 +46,6 @@ pub struct PauseOptions {
 pub enum PauseEvent<'a> {
     /// Nobody leads the election that is to be paused, so its name may be wrong.
     NobodyLeads,
-    /// The election has no leader, no candidates and no history.
-    UnknownName {
-        /// A similar name that has had a leader.
-        suggestion: Option<&'a str>,
-    },
     /// No candidate has used these voters, so they may be the wrong ones.
     EmptyVoters,
     /// A voter has not stored the request. A quorum has, and candidates copy it from there.
@@ -107,6 +103,9 @@ pub struct PauseReport {
     /// pause, so a broken revision goes undetected.
     #[serde(skip)]
     pub suspends_trials: bool,
+    /// Set if the new pause stops no work, because nobody uses the name, or with `all` the key prefix.
+    #[serde(rename = "isUnused", serialize_with = "serialize_true", skip_serializing_if = "Option::is_none")]
+    pub unused: Option<UnknownName>,
 }
 
 /// Why [`pause`] or [`resume`] has failed.
@@ -192,7 +191,7 @@ pub async fn pause(
 ) -> Result<PauseReport, PauseError> {
     let client = AdminClient::new(config).await;
     let voters = client.verify_voters().await?;
-    let are_voters_empty = voters.voter.iter().all(|voter| voter.state == VoterCondition::Amnesia);
+    let are_voters_empty = is_empty(&voters);
     if all && are_voters_empty {
         progress(PauseEvent::EmptyVoters)?;
     }
@@ -208,9 +207,6 @@ pub async fn pause(
     if !all && !before.iter().any(may_have_leader) && requests.pause(&client.election, now.at).is_none() {
         // Empty voters do not know who leads, as just after their address has moved.
         progress(if are_voters_empty { PauseEvent::EmptyVoters } else { PauseEvent::NobodyLeads })?;
-        if let Some(unknown) = unknown_name::detect_unknown_name(&client).await {
-            progress(PauseEvent::UnknownName { suggestion: unknown.suggestion.as_deref() })?;
-        }
     }
     if !all && let Some((global_pause, _)) = requests.global_pause(now.at) {
         progress(PauseEvent::AllPaused(&global_pause))?;
@@ -248,6 +244,14 @@ pub async fn pause(
         });
     }
 
+    // Checked after the wait, in which candidates return to voters that have just lost their data.
+    let unused = if all {
+        (are_voters_empty && is_empty(&client.poll().await)).then(UnknownName::default)
+    } else if before.iter().any(|report| report.state != State::NoQuorum && may_have_leader(report)) {
+        None
+    } else {
+        unknown_name::detect_unknown_name(&client).await
+    };
     let leader = leaders.into_iter().next();
     let candidates = RosterStore::for_leader(&client.note_store, leader.as_ref()).await.candidates().await;
     // The last poll and that read can each take a voter timeout.
@@ -262,7 +266,17 @@ pub async fn pause(
         namespaces,
         took_ms: took.map(whole_ms),
         suspends_trials: candidates.iter().any(|candidate| candidate.revision_status().is_some()),
+        unused,
     })
+}
+
+/// Whether no candidate has used the key prefix at any voter that responds.
+fn is_empty(report: &Report) -> bool {
+    report.answering.iter().all(|voter| report.voter[voter].state == VoterCondition::Amnesia)
+}
+
+fn serialize_true<T, S: serde::Serializer>(_: &T, to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_bool(true)
 }
 
 /// Merges the `requested` pause with the pause in force, and stores the result unless this is a dry run.
@@ -336,7 +350,7 @@ pub async fn resume(
     mut progress: impl FnMut(PauseEvent<'_>) -> io::Result<()>,
 ) -> Result<PauseReport, PauseError> {
     let client = AdminClient::new(config).await;
-    let voters = client.verify_voters().await?.voter;
+    let are_voters_empty = is_empty(&client.verify_voters().await?);
     let requests = client.read_from_quorum().await?;
 
     let now = clock::now().at;
@@ -346,7 +360,6 @@ pub async fn resume(
         Some(global_pause) => return Err(PauseError::AllPaused(Box::new(global_pause))),
         None => requests.election_pause(&client.election, now),
     };
-    let are_voters_empty = voters.iter().all(|voter| voter.state == VoterCondition::Amnesia);
     if pause.is_none() && are_voters_empty {
         progress(PauseEvent::EmptyVoters)?;
     }
@@ -384,5 +397,6 @@ pub async fn resume(
         namespaces: Vec::new(),
         took_ms,
         suspends_trials: false,
+        unused: None,
     })
 }

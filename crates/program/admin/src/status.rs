@@ -62,7 +62,8 @@ impl Status {
     pub async fn suggested_name(&self, config: &Config) -> Option<String> {
         match &self.elections {
             StatusReport::One(report) if report.state == State::Vacant && report.candidates.is_empty() => {
-                unknown_name::detect_unknown_name(&AdminClient::new(config).await).await?.suggestion
+                let unknown = unknown_name::detect_unknown_name(&AdminClient::new(config).await).await?;
+                unknown.suggestions.into_iter().next()
             }
             _ => None,
         }
