@@ -16,7 +16,7 @@ use anyhow::{Context, bail};
 use clap::{ArgGroup, Args, ValueEnum};
 use quorate_config::masking::masked;
 use quorate_host::files;
-use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters, default_image};
+use quorate_inject::{GivenOptions, Mode, Readiness, Settings, Traffic, Voters, default_image};
 use quorate_registry::Registries;
 
 use super::registry_flags::RegistryFlags;
@@ -258,15 +258,19 @@ impl InjectArguments {
         registries.transpose().context("--registry-ca")
     }
 
-    pub(super) fn settings(&self) -> Result<Settings, String> {
+    /// The candidate's options on this command line, except for the former voters.
+    fn given_options(&self) -> GivenOptions {
         let health = [("--health-http", &self.health_http), ("--health-cmd", &self.health_cmd)];
         let health =
             health.into_iter().filter_map(|(flag, value)| Some(format!("{flag}={}", value.as_ref()?)));
-        let former = values::with_default_voter_name(&self.former_voter)
-            .into_iter()
-            .map(|voter| format!("--former-voter={voter}"));
-        let options = self.options.iter().flat_map(|ShellWords(words)| words.clone());
+        GivenOptions::parse(health.chain(self.options.iter().flat_map(|ShellWords(words)| words.clone())))
+    }
 
+    pub(super) fn settings(&self) -> Result<Settings, String> {
+        self.settings_with(self.given_options())
+    }
+
+    fn settings_with(&self, options: GivenOptions) -> Result<Settings, String> {
         let mut settings = Settings {
             voters: match &self.release {
                 Some(name) => Voters::Release { name: name.clone(), fullname: self.fullname.clone() },
@@ -299,17 +303,19 @@ impl InjectArguments {
             port: self.port,
             converts_probes: !self.no_health,
             allows_trials: !self.no_trials,
-            options: health.chain(options).collect(),
+            options,
             variables: Vec::new(),
             validate_handler: checks::validate_handler,
         };
 
-        if self.once && !settings.is_once() {
-            settings.options.push("--once".into());
+        if self.once && !settings.options.is_once() {
+            settings.options.append(GivenOptions::parse(["--once"]));
         }
 
         self.refuse_conflicts(&settings)?;
-        settings.options.extend(former);
+        let former = values::with_default_voter_name(&self.former_voter);
+        let former = former.iter().map(|voter| format!("--former-voter={voter}"));
+        settings.options.append(GivenOptions::parse(former));
 
         let flags = self.candidate_flags(&settings)?;
         settings.variables = checks::flags_as_env_vars(&flags);

@@ -170,3 +170,23 @@ fn cluster_name_is_suggested_only_for_external_voters() {
         assert_eq!(report.contains("--cluster NAME"), is_suggested, "{domain} {flag}: {report}");
     }
 }
+
+/// After `kubectl set image '*=…'`, the entry point would be that of the work.
+#[test]
+fn container_with_quorate_image_names_its_command() {
+    for mode in ["--command=work", "--mode=sidecar", "--agent"] {
+        let output = inject(WORKLOAD.as_bytes(), &["--release=leader", mode]);
+        let object: Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert_eq!(object["spec"]["template"]["spec"]["initContainers"][0]["command"], json!(["/quorate"]));
+    }
+}
+
+#[test]
+fn port_of_health_check_may_be_variable() {
+    for flag in
+        ["--health-http=http://localhost:$(PORT)/up", "--options=--health-http http://localhost:$(PORT)/up"]
+    {
+        let output = inject(WORKLOAD.as_bytes(), &["--release=leader", "--command=work", flag]);
+        assert!(String::from_utf8_lossy(&output.stdout).contains(":$(PORT)/up"), "{}", stderr_text(&output));
+    }
+}

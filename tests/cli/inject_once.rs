@@ -28,7 +28,7 @@ fn hold_time_is_capped_at_half_of_deadline() {
             json!({"activeDeadlineSeconds": of_job, "template": {"spec": {"activeDeadlineSeconds": of_pod}}});
         let text =
             try_inject(&job(spec), &["--release=leader", "--once", "--options", option]).unwrap().to_string();
-        assert_eq!(text.matches("--hold-at-least").count(), 1, "{text}");
+        assert_eq!(text.matches("--hold-at-least=").count(), 1, "{text}");
         for expected in [&format!("--hold-at-least={hold}"), "--pid-namespace=auto", "[::]:9797"] {
             assert!(text.contains(expected), "{expected}: {text}");
         }
@@ -96,4 +96,21 @@ fn hold_time_must_be_shorter_than_cron_interval() {
 #[test]
 fn name_of_voter_is_not_taken_for_password_option() {
     try_inject(&job(json!({})), &["--voter=redis-auth=redis://a", "--once"]).unwrap();
+}
+
+#[test]
+fn rules_on_exit_code_75_alone_are_said_to_miss_lost_lease() {
+    for (codes, misses) in [(json!([75]), true), (json!([75, 124]), false), (json!([3]), false)] {
+        let condition = json!({"operator": "In", "values": codes});
+        let mut object =
+            job(json!({"podFailurePolicy": {"rules": [{"action": "Ignore", "onExitCodes": condition}]}}));
+        object["spec"]["template"]["spec"]["containers"][0]["restartPolicyRules"] =
+            json!([{"action": "Restart", "exitCodes": condition}]);
+        let report = stderr_text(&inject(object.to_string().as_bytes(), &["--release=leader"]));
+        for field in ["podFailurePolicy", "restartPolicyRules"] {
+            let warning = report.lines().find(|line| line.contains(field)).unwrap();
+            assert!(warning.contains("75 if the job never began, and 124"), "{warning}");
+            assert_eq!(warning.contains("misses a lost lease"), misses, "{warning}");
+        }
+    }
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::inject::{inject, stderr_text};
 
-const VERSIONS: [&str; 4] = ["0.1.0", "0.2.0", "0.7.0", "0.8.0"];
+const VERSIONS: [&str; 5] = ["0.1.0", "0.2.0", "0.7.0", "0.8.0", "0.9.0"];
 
 fn fixture(name: &str) -> Vec<u8> {
     fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/cli/fixtures/injected/{name}.yaml")))
@@ -19,19 +19,14 @@ fn objects(text: &[u8]) -> Vec<Value> {
     serde_yaml::from_slice_multiple(text).unwrap()
 }
 
-/// The objects without the variable that 0.9.0 adds to a job with `--once`.
-fn without_job_name(text: &[u8]) -> Vec<Value> {
-    let mut objects = objects(text);
-    let cron_job = objects.iter_mut().find(|object| object.to_string().contains("QUORATE_JOB_NAME")).unwrap();
-    let pod = &mut cron_job["spec"]["jobTemplate"]["spec"]["template"];
-    pod["spec"]["containers"][0]["env"]
-        .as_array_mut()
-        .unwrap()
-        .retain(|one| one["name"] != "QUORATE_JOB_NAME");
-    for annotation in pod["metadata"]["annotations"].as_object_mut().unwrap().values_mut() {
-        *annotation = annotation.as_str().unwrap().replace(r#","QUORATE_JOB_NAME""#, "").into();
-    }
-    objects
+/// What this version makes of the original, by the commands at the top of a fixture and with that fixture's image.
+fn injected_like(version: &str) -> Vec<Value> {
+    let stored = String::from_utf8(fixture(version)).unwrap();
+    let image = format!("--image=quorate:{}", version.trim_end_matches("-options"));
+    let lines = stored.lines().filter_map(|line| line.strip_prefix("#   quorate inject "));
+    objects(&lines.fold(fixture("original"), |manifests, line| {
+        succeeded(inject(&manifests, &line.split(' ').chain([image.as_str()]).collect::<Vec<_>>())).stdout
+    }))
 }
 
 #[track_caller]
@@ -60,17 +55,24 @@ fn new_injection_replaces_that_of_each_version() {
 }
 
 #[test]
-fn reuse_values_keeps_settings_of_last_release() {
-    let output = succeeded(inject(&fixture("0.8.0"), &["--reuse-values"]));
-    assert_eq!(without_job_name(&output.stdout), objects(&fixture("0.8.0")));
+fn reuse_values_keeps_settings_and_image_of_each_release() {
+    for version in ["0.7.0", "0.8.0", "0.9.0"] {
+        let output = succeeded(inject(&fixture(version), &["--reuse-values"]));
+        assert_eq!(objects(&output.stdout), injected_like(version), "{version}");
+        let report = stderr_text(&output);
+        assert!(report.contains(&format!("it keeps the image quorate:{version}: to upgrade, give --image")));
+        assert!(!report.contains("existing pods") && !report.contains(" is new"), "{report}");
+    }
 }
 
+/// The records of 0.9.0 do not say which options were derived.
 #[test]
-fn reuse_values_keeps_settings_and_image_of_earlier_release() {
-    let output = succeeded(inject(&fixture("0.7.0"), &["--reuse-values"]));
-    let without_new_parameter = String::from_utf8_lossy(&output.stdout).replace("?quorum=required", "");
-    assert_eq!(without_job_name(without_new_parameter.as_bytes()), objects(&fixture("0.7.0")));
-    assert!(stderr_text(&output).contains("it keeps the image quorate:0.7.0: to upgrade, give --image"));
+fn reuse_values_keeps_options_that_look_derived_in_last_release() {
+    let output = succeeded(inject(
+        &fixture("0.9.0-options"),
+        &["--reuse-values", "--only=deployment/billing", "--only=ledger", "--only=report"],
+    ));
+    assert_eq!(objects(&output.stdout), injected_like("0.9.0-options"));
 }
 
 #[test]

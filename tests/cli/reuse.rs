@@ -145,12 +145,74 @@ fn user_health_probe_is_reused() {
     assert_eq!(injected(&once, "--reuse-values").0, once);
 }
 
+#[test]
+fn option_that_looks_derived_is_reused() {
+    for options in ["--on-exit=hold --on-failure=exit", "--on-failure=exit --on-exit=hold"] {
+        let flags = format!("--release=leader|--container=work|--command=work|--options={options}");
+        let (once, _) = injected(&workload("billing", "Deployment"), &flags);
+        assert_eq!(injected(&once, "--reuse-values").0, once);
+    }
+}
+
+#[test]
+fn short_and_long_flag_replace_each_other() {
+    let first = |options: &str| {
+        let flags = format!("--release=leader|--container=work|--command=work|--options={options}");
+        injected(&workload("billing", "Deployment"), &flags).0
+    };
+    let once = first("--ttl 5s -c /a.yaml");
+    assert_eq!(injected(&once, "--reuse-values|--options=--ttl 6s").0, first("-c /a.yaml --ttl 6s"));
+    assert_eq!(injected(&once, "--reuse-values|--options=--config /b").0, first("--ttl 5s --config /b"));
+}
+
+/// Options of a candidate. Many equal what `inject` derives, or change what it derives.
+const OPTIONS: [&str; 28] = [
+    "--on-exit=hold",
+    "--on-exit=restart",
+    "--on-exit=exit",
+    "--on-failure=exit",
+    "--on-failure=continue",
+    "--on-lost=exit",
+    "--on-lost=restandby",
+    "--once",
+    "--acquire-timeout=1m",
+    "--hold-at-least=30s",
+    "--pid-namespace=auto",
+    "--log-level=info",
+    "--state-dir=/run/quorate-state",
+    "--state-dir=/own",
+    "--revision=$(POD_REVISION)",
+    "--workload=$(POD_NAMESPACE)/deployment/billing",
+    "--min-ready=7s",
+    "--probe-host=$(POD_IP)",
+    "--stop-signal=INT",
+    "--promote=up --demote=down",
+    "--health-http=http://localhost:80/",
+    "--health-interval=10s",
+    "--health-timeout=1s --health-failures=3",
+    r#"--liveness-probe='{"httpGet":{"port":80}}'"#,
+    "--ttl=5s",
+    "--key-prefix=shop",
+    "--trust-servers=all",
+    "-c /own.yaml",
+];
+
+/// Some of [`OPTIONS`] in any order, with their values after `=` or as words of their own.
+fn any_options() -> impl Strategy<Value = Vec<String>> {
+    let spelt = |(option, is_joined): (&str, bool)| {
+        format!("--options={}", if is_joined { option.to_owned() } else { option.replace('=', " ") })
+    };
+    let options = subsequence(OPTIONS.to_vec(), 0..=4).prop_shuffle();
+    (options, prop::array::uniform4(prop::bool::weighted(0.75)))
+        .prop_map(move |(options, joins)| options.into_iter().zip(joins).map(spelt).collect())
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 40, rng_seed: RngSeed::Fixed(67), failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 100, rng_seed: RngSeed::Fixed(67), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     #[ignore = "tier 2"]
-    fn reuse_values_is_idempotent(
+    fn accepted_flags_survive_reuse_values_and_removal_restores_input(
         kind in "Deployment|StatefulSet|Job",
         voters in prop::sample::select(vec![
             "--release=leader".to_owned(),
@@ -159,18 +221,25 @@ proptest! {
         ]),
         mode in prop::sample::select(vec![
             "--command=work a", "--command=work|--no-trials", "--command=work|--no-health",
-            "--command=work|--health-http=http://localhost:80/", "--command=work|--options=--health-interval 1s",
-            "--command=work|--options=--promote up --demote down", "--command=work|--traffic=leader",
+            "--command=work|--health-http=http://localhost:80/", "--command=work|--readiness=leader", "--command=work|--traffic=leader",
             "--mode=sidecar", "--mode=sidecar|--no-health", "--mode=sidecar|--readiness=leader|--election=a|--shared-election", "--agent",
         ]),
-        more in subsequence(vec![
-            "--image=own/quorate:1", "--image-pull-policy=Always", "--image-pull-secret=a", "--port=9000", "--options=--ttl 5s",
-        ], 0..=5),
+        more in subsequence(vec!["--image=own/quorate:1", "--image-pull-secret=a"], 0..=2),
+        policy in subsequence(vec!["--image-pull-policy=Always", "--image-pull-policy=IfNotPresent"], 0..=1),
+        port in subsequence(vec!["--port=9000", "--port=9797"], 0..=1),
+        options in any_options(),
     ) {
-        let flags = [&[voters.as_str(), "--container=work", mode], more.as_slice()].concat().join("|");
-        let (once, _) = injected(&json!([workload("billing", &kind)]), &flags);
+        let mut original = json!([workload("billing", &kind)]);
+        original[0]["spec"]["minReadySeconds"] = 7.into();
+        let chosen = [voters.as_str(), "--container=work", mode].into_iter().flat_map(|flags| flags.split('|'));
+        let flags: Vec<&str> = chosen.chain(more).chain(policy).chain(port).chain(options.iter().map(String::as_str)).collect();
+        let first = inject(original.to_string().as_bytes(), &flags);
+        prop_assume!(first.status.success());
+        let once: Value = serde_json::from_slice(&first.stdout).unwrap();
+
         let (twice, report) = injected(&once, "--reuse-values");
-        prop_assert_eq!(twice, once);
-        prop_assert!(!report.contains("this drops") && !report.contains(" is new"), "{}", report);
+        prop_assert_eq!(&twice, &once);
+        prop_assert!(!["this drops", " is new", "no longer given", "existing pods"].iter().any(|text| report.contains(text)), "{}", report);
+        prop_assert_eq!(injected(&twice, "--remove").0, original);
     }
 }

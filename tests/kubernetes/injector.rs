@@ -2,6 +2,7 @@
 
 mod admission;
 mod certificates;
+mod guards;
 mod images;
 mod installation;
 mod warnings;

@@ -1,5 +1,6 @@
 //! Refuses flags of `quorate inject` that contradict each other, or that every pod would refuse at its start.
 
+use std::borrow::Cow;
 use std::os::fd::AsRawFd;
 
 use clap::Parser;
@@ -24,7 +25,7 @@ impl InjectArguments {
             ("--", "--command"),
         ];
 
-        if let Some((option, flag)) = own.iter().find(|(option, _)| settings.has_option(option)) {
+        if let Some((option, flag)) = own.iter().find(|(option, _)| settings.options.has(option)) {
             return Err(format!("--options must not have {option}: give {flag} to inject itself"));
         }
         if settings.mode == Mode::Agent {
@@ -33,12 +34,12 @@ impl InjectArguments {
 
         let is_sidecar = settings.mode == Mode::Sidecar;
         let mut voters = self.voter.iter().chain(&self.former_voter);
-        let refusal = if is_sidecar && settings.has_option("--health-cmd") {
+        let refusal = if is_sidecar && settings.options.has("--health-cmd") {
             "a sidecar has no shell, and cannot run --health-cmd: give --health-http"
-        } else if settings.is_once() && settings.mode != Mode::Exec {
+        } else if settings.options.is_once() && settings.mode != Mode::Exec {
             "--once needs --mode exec"
-        } else if settings.is_once()
-            && (settings.has_option("--promote")
+        } else if settings.options.is_once()
+            && (settings.options.has("--promote")
                 || self.election.as_ref().is_some_and(|name| name.contains('{')))
         {
             "--once is for one job, and cannot be combined with --promote or many elections"
@@ -80,7 +81,7 @@ impl InjectArguments {
                  healthy. Leave the flag out"
             ));
         }
-        match ["--socket", "--socket-mode"].iter().find(|option| settings.has_option(option)) {
+        match ["--socket", "--socket-mode"].iter().find(|option| settings.options.has(option)) {
             Some(option) => Err(format!("--options must not have {option}: inject sets up the socket")),
             None => Ok(()),
         }
@@ -95,11 +96,12 @@ impl InjectArguments {
         };
         // The `--health-*` options may tune a health check that `inject` derives later. Parse with a
         // placeholder check, so that those options are not refused.
-        let has_check = settings.converts_probes && settings.health_option().is_some();
-        let check = (has_check && !settings.has_health_check() && settings.mode != Mode::Agent)
+        let has_check = settings.converts_probes && settings.options.health_flag().is_some();
+        let check = (has_check && !settings.options.has_health_check() && settings.mode != Mode::Agent)
             .then_some("--health-http=http://localhost");
         let election = self.election.as_ref().map(|name| format!("--election={name}"));
-        let options = settings.options.iter().chain(&election).map(String::as_str);
+        let words: Vec<Cow<str>> = settings.options.words().map(with_number_for_port_variable).collect();
+        let options = words.iter().map(AsRef::as_ref).chain(election.as_deref());
         let line = ["quorate", name].into_iter().chain(options).chain(check).chain(end.iter().copied());
         match Arguments::try_parse_from(line).map(|arguments| arguments.command) {
             Ok(Command::Exec(exec)) => Ok(exec.config.0),
@@ -111,6 +113,13 @@ impl InjectArguments {
             }
         }
     }
+}
+
+/// Replaces the variable in `http://HOST:$(PORT)/` by a number, as the kubelet will.
+fn with_number_for_port_variable(word: &str) -> Cow<'_, str> {
+    let is_url = word.strip_prefix("--health-http=").unwrap_or(word).starts_with("http://");
+    let around = word.split_once(":$(").and_then(|(before, rest)| Some((before, rest.split_once(')')?.1)));
+    around.filter(|_| is_url).map_or(word.into(), |(before, after)| format!("{before}:80{after}").into())
 }
 
 /// Reads a probe or hook as a pod would.
@@ -154,4 +163,32 @@ pub(super) fn validate_configuration(mut flags: Flags, settings: &Settings) -> R
 /// The voter's name does not count: it may be `redis-auth`.
 fn has_password_in_url(voter: &str) -> bool {
     voter.split_once(':').is_some_and(|(_, url)| has_password_option(url))
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+    use quorate_inject::GivenOptions;
+
+    use super::*;
+
+    #[test]
+    fn given_options_know_each_spelling_of_candidate_flags() {
+        let root = Arguments::command();
+        for name in ["exec", "run", "agent"] {
+            for argument in root.find_subcommand(name).into_iter().flat_map(clap::Command::get_arguments) {
+                let long = format!("--{}", argument.get_long().unwrap_or_default());
+                let short = argument.get_short().map(|letter| format!("-{letter}"));
+                let aliases =
+                    argument.get_all_aliases().into_iter().flatten().map(|alias| format!("--{alias}"));
+                for spelling in aliases.chain(short) {
+                    assert_eq!(
+                        GivenOptions::parse([spelling.as_str(), "a"]).value(&long),
+                        Some("a"),
+                        "{spelling}"
+                    );
+                }
+            }
+        }
+    }
 }

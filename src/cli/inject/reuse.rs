@@ -8,15 +8,11 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use quorate_inject::{
-    ImageConfig, Mode, Readiness, Settings, SettingsSource, Traffic, Voters, option_groups,
+    GivenOption, GivenOptions, ImageConfig, Mode, Readiness, Settings, SettingsSource, Traffic, Voters,
 };
 
 use super::values::ShellWords;
 use super::{InjectArguments, ModeFlag, ReadinessFlag, TrafficFlag};
-
-/// The options that name a health check. They exclude each other.
-const HEALTH_CHECK_FLAGS: [&str; 4] = ["--health-http", "--health-tcp", "--health-cmd", "--health-probe"];
-const FORMER_VOTER_FLAG: &str = "--former-voter";
 
 pub(super) struct FlagSettingsSource<'a> {
     arguments: &'a InjectArguments,
@@ -45,8 +41,12 @@ impl SettingsSource for FlagSettingsSource<'_> {
             return Ok(Cow::Borrowed(settings_from_flags));
         }
         let mut arguments = self.arguments.clone();
+        let mut options = arguments.given_options();
         match earlier {
-            Some(earlier) => arguments.reuse(earlier),
+            Some(earlier) => {
+                options = arguments.reuse_options(earlier, options);
+                arguments.reuse(earlier);
+            }
             None if arguments.has_voter_flags() => {}
             None => {
                 return Err(
@@ -56,7 +56,7 @@ impl SettingsSource for FlagSettingsSource<'_> {
                 );
             }
         }
-        let settings = arguments.settings().map_err(|problem| match earlier {
+        let settings = arguments.settings_with(options).map_err(|problem| match earlier {
             Some(_) => format!(
                 "{problem}. If that comes from the last injection, give all flags instead of --reuse-values"
             ),
@@ -81,7 +81,6 @@ impl InjectArguments {
 
     fn reuse(&mut self, earlier: &Settings) {
         self.reuse_voters(earlier);
-        self.reuse_options(earlier);
         self.reuse_image(earlier);
         self.no_trials |= !earlier.allows_trials;
         self.mode.get_or_insert(match earlier.mode {
@@ -127,8 +126,7 @@ impl InjectArguments {
                 if self.voter.is_empty() {
                     self.voter.clone_from(voters);
                     if self.former_voter.is_empty() {
-                        self.former_voter =
-                            earlier.option_values(FORMER_VOTER_FLAG).map(Into::into).collect();
+                        self.former_voter = earlier.options.former_voters().map(Into::into).collect();
                     }
                 }
             }
@@ -143,21 +141,18 @@ impl InjectArguments {
         }
     }
 
-    fn reuse_options(&mut self, earlier: &Settings) {
-        let given: Vec<String> = self.options.iter().flat_map(|ShellWords(words)| words.clone()).collect();
-        let is_given = |flag: &str| option_groups(&given).any(|(given, _)| given == flag);
-        let has_check = self.health_http.is_some()
-            || self.health_cmd.is_some()
-            || HEALTH_CHECK_FLAGS.into_iter().any(is_given);
-        let is_replaced = |flag: &str| {
-            is_given(flag)
-                || flag == FORMER_VOTER_FLAG
-                || has_check && HEALTH_CHECK_FLAGS.contains(&flag)
-                || self.no_health && flag.starts_with("--health-")
+    /// The earlier options that nothing replaces, followed by the `given` ones.
+    fn reuse_options(&mut self, earlier: &Settings, given: GivenOptions) -> GivenOptions {
+        let has_check = given.has_health_check();
+        let is_replaced = |option: &GivenOption| {
+            given.has(&option.flag)
+                || option.is_former_voter()
+                || has_check && option.is_health_check()
+                || self.no_health && option.is_for_health()
         };
-        let kept = option_groups(&earlier.options).filter(|(flag, _)| !is_replaced(flag));
-        let kept = ShellWords(kept.flat_map(|(_, words)| words.to_vec()).collect());
-        self.options.insert(0, kept);
+        let mut options = earlier.options.filtered(|option| !is_replaced(option));
+        options.append(given);
         self.no_health |= !earlier.converts_probes && !has_check;
+        options
     }
 }

@@ -71,6 +71,14 @@ fn kubectl_warns_of_single_replica_and_shared_or_changed_election() {
         assert!(replaced(&with_options(options)).contains("have another key prefix"), "{options}");
     }
     assert_eq!(replaced(&with_options("--key-prefix='one' --ttl 9s")), "");
+    let with_variable = |name: &str, prefix: &str| {
+        let mut object = workload("Deployment", name);
+        object["spec"]["template"]["spec"]["containers"][0]["env"] =
+            json!([{"name": "QUORATE_KEY_PREFIX", "value": prefix}]);
+        replaced(&object)
+    };
+    assert!(with_variable("a", "one").contains("have another key prefix"));
+    assert_eq!(with_variable("c", "one"), "");
     let mut filter = Command::new(env!("CARGO_BIN_EXE_quorate"));
     let filtered = with_input(filter.args(["inject", "--release=leader"]), &plain.to_string()).stdout;
     other["spec"]["strategy"] = json!({"type": "Recreate"});
@@ -79,6 +87,32 @@ fn kubectl_warns_of_single_replica_and_shared_or_changed_election() {
         assert_eq!(replaced(&object), "", "{object}");
     }
     assert!(installation.await_pod("app=a")["metadata"]["annotations"]["quorate.dev/warnings"].is_null());
+}
+
+#[test]
+fn annotation_on_workload_instead_of_template_gets_warning() {
+    let installation = Installation::new("misplaced", &[]);
+    let _replica = installation.start(&[]);
+    let annotations = json!({"quorate.dev/election": "$(POD_NAMESPACE)/own"});
+    for (kind, place) in
+        [("Deployment", ""), ("StatefulSet", ""), ("CronJob", ""), ("CronJob", "/spec/jobTemplate")]
+    {
+        let mut object = workload(kind, "a");
+        object.pointer_mut(place).unwrap()["metadata"]["annotations"] = annotations.clone();
+        eventually(kind, || {
+            warnings(&installation, "create", &object).contains("ignores quorate.dev/election there")
+        });
+    }
+
+    let mut object = workload("Deployment", "a");
+    object["metadata"]["annotations"] = annotations.clone();
+    assert_eq!(warnings(&installation, "create", &with_annotations(object.clone(), annotations)), "");
+    installation.create(&object).unwrap();
+    let pod = installation.await_pod("app=a");
+    assert!(
+        pod["metadata"]["annotations"]["quorate.dev/warnings"].to_string().contains("itself has no effect"),
+        "{pod}"
+    );
 }
 
 #[test]

@@ -52,6 +52,7 @@ spec:
         - name: injector
           image: {{ include "quorate.image" (list . .Values.image .Chart.AppVersion) }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [/quorate]
           args:
             - injector
             - --listen=[::]:{{ include "quorate.injectorPort" . }}

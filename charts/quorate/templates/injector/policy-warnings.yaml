@@ -26,6 +26,13 @@ spec:
       expression: >-
         [object.metadata.?labels.orValue({}), object.metadata.?annotations.orValue({}), variables.annotations].exists(
         marks, marks[?'quorate.dev/inject'].orValue('') == 'enabled')
+    # Annotations for the injector that are on the workload, or on a CronJob's template of Jobs, and that the pods do not get.
+    - name: misplacedAnnotations
+      expression: >-
+        (request.kind.kind == 'CronJob' ? [dyn(object), dyn(object.spec).jobTemplate] : [dyn(object)]).map(one,
+        one.?metadata.?annotations.orValue({})).map(marks, marks.filter(key, key.startsWith('quorate.dev/') &&
+        !key.matches('/(inject.*|configuration|warnings)$') && marks[key] != variables.annotations[?key].orValue(''))
+        .join(', ')).filter(keys, keys != '')
     - name: waitsForStandbys
       expression: >-
         request.kind.kind == 'Deployment' ?
@@ -34,11 +41,13 @@ spec:
         dyn(variables.spec.updateStrategy.?rollingUpdate.?maxUnavailable.orValue('100%')) != '100%' :
         request.kind.kind == 'StatefulSet' &&
         (variables.spec.podManagementPolicy != 'Parallel' || variables.spec.updateStrategy.type != 'OnDelete')
-    # Of the pod template, and in an update also of the former one.
-    - name: metadata
+    # The pod template, and in an update also the former one.
+    - name: templates
       expression: >-
         (oldObject == null ? [dyn(object)] : [dyn(object), dyn(oldObject)]).map(one,
-        (request.kind.kind == 'CronJob' ? one.spec.jobTemplate.spec : one.spec).template.?metadata.orValue({}))
+        (request.kind.kind == 'CronJob' ? one.spec.jobTemplate.spec : one.spec).template)
+    - name: metadata
+      expression: variables.templates.map(one, one.?metadata.orValue({}))
     # For each of those the election that the filter has written, or that the injector will give. Empty if there is none.
     - name: elections
       expression: >-
@@ -51,14 +60,17 @@ spec:
         string(marks[1][?'quorate.dev/election'].orValue('')).trim() != '' ? string(marks[1]['quorate.dev/election']).trim() :
         '$(POD_NAMESPACE)/' + request.kind.kind.lowerAscii() + '/' + request.name
         ).map(name, name.replace('$(POD_NAMESPACE)', request.namespace))
-    # The same for the key prefix. Empty if the options give none.
+    # The same for the key prefix: that of the options, or else of the work's variable, which no sidecar reads. Empty without either.
     - name: keyPrefixes
       expression: >-
-        variables.metadata.map(one, one.?annotations.orValue({})).map(marks,
-        'quorate.dev/injected' in marks ?
+        variables.templates.map(one, [one.?metadata.?annotations.orValue({})].map(marks,
+        [('quorate.dev/injected' in marks ?
         string(marks['quorate.dev/injected']).find('with the key prefix [^"]*') :
-        string(marks[?'quorate.dev/options'].orValue('')).replace('"', '').replace("'", '').find(r'--key-prefix[=\s]+\S+')
-        ).map(words, words.find(r'[^=\s]+$'))
+        string(marks[?'quorate.dev/options'].orValue('')).replace('"', '').replace("'", '').find(r'--key-prefix[=\s,]+[^\s,\]]+')
+        ).find(r'[^=\s,]+$')] +
+        one.spec.containers.filter(c, string(marks[?'quorate.dev/mode'].orValue('')).trim() != 'sidecar').map(c,
+        c.?env.orValue([]).filter(v, v.name == 'QUORATE_KEY_PREFIX').map(v, string(v.?value.orValue('?'))).join(','))
+        )[0]).map(found, (found.filter(prefix, prefix != '') + [''])[0])
     # The filter has its own warnings.
     - name: needsAdvice
       expression: >-
@@ -94,6 +106,12 @@ spec:
     - expression: variables.isLabelled || !variables.isMarkedElsewhere || 'quorate.dev/injected' in variables.annotations
       message: >-
         all pods of this workload will work at once: quorate.dev/inject: enabled has to be among the labels of its pod template
+    - expression: >-
+        size(variables.misplacedAnnotations) == 0 || 'quorate.dev/injected' in variables.annotations ||
+        variables.metadata[0].?labels[?'quorate.dev/inject'].orValue('') != 'enabled'
+      messageExpression: >-
+        'the injector ignores ' + variables.misplacedAnnotations.join(', ') + ' there, because it reads only the annotations ' +
+        'of the pod template. Move each to the template. If that changes the election, first scale the workload to 0'
     - expression: >-
         !variables.isLabelled || variables.annotations[?'quorate.dev/readiness'].orValue('') != 'leader' || !variables.waitsForStandbys
       message: >-

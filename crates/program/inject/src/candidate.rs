@@ -12,14 +12,17 @@ mod schedule;
 
 use serde_json::Value;
 
+use crate::effective_election::{KEY_PREFIX_VARIABLE, variable};
 use crate::fields;
 use crate::handlers::{self, Options};
-use crate::record::{InjectionRecord, KEY_PREFIX_SEPARATOR};
+use crate::record::{Choices, InjectionRecord};
 use crate::views::{Container, EnvVar, HandlerKind, PodSpec, PodTemplate};
 use crate::workload::Workload;
 use crate::{Mode, Refusal, Report, Settings, Traffic, Voters, health, rollout};
 use parts::PodParts;
-pub(crate) use parts::{CONFIGURATION_VOLUME, SHARED_ELECTION_VARIABLE, STATE_DIRECTORY, STATE_VOLUME};
+pub(crate) use parts::{
+    CONFIGURATION_DIRECTORY, CONFIGURATION_VOLUME, SHARED_ELECTION_VARIABLE, STATE_DIRECTORY, STATE_VOLUME,
+};
 
 /// The name of the candidate's port, which monitors scrape, and of the container that is added.
 pub(crate) const CONTAINER_AND_PORT_NAME: &str = "quorate";
@@ -58,6 +61,12 @@ pub(crate) fn add(
     let mut record = InjectionRecord {
         voters: describe_voters(settings),
         volumes: fields::names(&volumes),
+        choices: Some(Choices {
+            derived: Vec::new(),
+            no_health: !settings.converts_probes,
+            no_trials: !settings.allows_trials,
+            has_pull_policy: settings.pull_policy.is_some(),
+        }),
         ..InjectionRecord::default()
     };
     match settings.mode {
@@ -112,10 +121,12 @@ fn add_candidate(
 
     let mut container = workload.container_mut(work.name())?;
     let (env, added) = if parts.settings.mode == Mode::Exec {
+        refuse_taken_mounts(parts)?;
         warn_of_shadowed_options(parts, report);
+        warn_of_own_voters(parts, report);
         (parts.env(), exec::wrap_work_container(parts, &mut container, record, report)?)
     } else {
-        (vec![parts.sidecar_address_variable()], sidecar(parts, report))
+        (vec![parts.sidecar_address_variable()], sidecar(parts, record, report))
     };
     let env = without_existing_env(env, work)?;
     record.env = fields::names(&env);
@@ -167,9 +178,7 @@ fn describe_voters(settings: &Settings) -> String {
         Voters::Release { name, .. } => format!("the voters of the release {name}"),
         Voters::Own(voters) => format!("the voters {}", voters.join(",")),
     };
-    let mut words = settings.options.iter().flat_map(|word| word.splitn(2, '='));
-    let prefix = words.find(|word| *word == "--key-prefix").and(words.next());
-    voters + &prefix.map_or_default(|prefix| format!("{KEY_PREFIX_SEPARATOR}{prefix}"))
+    voters + &settings.options.key_prefix().map_or_default(|prefix| format!(", with the key prefix {prefix}"))
 }
 
 /// Warns if a variable of the container differs from a flag in `--options`. The candidate follows the flag,
@@ -185,7 +194,21 @@ fn warn_of_shadowed_options(parts: &PodParts, report: &mut Report) {
     }
 }
 
-fn sidecar(parts: &PodParts, report: &mut Report) -> Value {
+/// Warns if a variable of the work takes the candidate away from the voters or the key prefix of its release.
+fn warn_of_own_voters(PodParts { work, settings, .. }: &PodParts, report: &mut Report) {
+    let Voters::Release { name: release, .. } = &settings.voters else { return };
+    let is_mirrored = |name: &str| settings.variables.iter().any(|(mirrored, _)| mirrored == name);
+    for name in ["QUORATE_VOTERS", KEY_PREFIX_VARIABLE, "QUORATE_CONFIG"] {
+        if variable(*work, name).is_some() && !is_mirrored(name) {
+            report.warn(format!(
+                "the container sets {name}, which the candidate follows instead of the release {release}. Stop all pods \
+                 before you change or remove that variable, or old and new pods each have a leader"
+            ));
+        }
+    }
+}
+
+fn sidecar(parts: &PodParts, record: &mut InjectionRecord, report: &mut Report) -> Value {
     report.change(format!(
         "the sidecar {CONTAINER_AND_PORT_NAME} campaigns for container {}, on port {}",
         parts.work.name(),
@@ -204,13 +227,19 @@ fn sidecar(parts: &PodParts, report: &mut Report) -> Value {
         "neither a sidecar nor a failed readiness probe stops the work: the worker must ask \
          http://$QUORATE_ADDRESS/leaderz before each operation",
     );
-    parts.sidecar(options(derived, parts.settings))
+    parts.sidecar(options(derived, parts.settings, record))
 }
 
-fn options(derived: Options, settings: &Settings) -> Vec<Value> {
-    let derived = derived.into_iter().filter(|(flag, _)| !settings.has_option(flag));
-    let derived = derived.map(|(flag, value)| format!("{flag}={value}"));
-    derived.chain(settings.options.iter().cloned()).map(Value::from).collect()
+/// The candidate's options: the derived ones that the user has not replaced, and then the user's. Notes in
+/// `record` which are derived.
+fn options(mut derived: Options, settings: &Settings, record: &mut InjectionRecord) -> Vec<Value> {
+    derived.retain(|(flag, _)| !settings.options.has(flag));
+    let flags = &mut record.choices.get_or_insert_default().derived;
+    flags.extend(derived.iter().map(|(flag, _)| (*flag).to_owned()));
+    flags.dedup();
+
+    let derived = derived.into_iter().map(|(flag, value)| format!("{flag}={value}").into());
+    derived.chain(settings.options.words().map(Value::from)).collect()
 }
 
 fn choose_container<'a>(template: PodTemplate<'a>, settings: &Settings) -> Result<Container<'a>, Refusal> {
@@ -258,6 +287,13 @@ fn refuse_taken_names(pod: PodSpec, volumes: &[String]) -> Result<(), Refusal> {
     }
     let volume = pod.volumes().names().into_iter().find(|name| volumes.contains(name));
     volume.map_or(Ok(()), |name| taken("volume", &name))
+}
+
+/// Kubernetes refuses a container with two volumes at one path.
+fn refuse_taken_mounts(parts: &PodParts) -> Result<(), Refusal> {
+    let is_taken = |path: &String| parts.work.volume_mounts().any(|own| own.is_at(path));
+    let taken = parts.volumes_with_mount_paths().into_iter().map(|(_, path)| path).find(is_taken);
+    taken.map_or(Ok(()), |path| Err(Refusal::MountTaken { container: parts.work.name().into(), path }))
 }
 
 /// Removes from `env` the variables that the work's container already sets. Fails if such a variable would

@@ -59,7 +59,7 @@ pub(crate) fn move_hooks_to_options(
             // Never leave `postStart` to the kubelet: if the hook failed on a standby, the container would be
             // killed.
             "postStart" | "stopSignal" => false,
-            "preStop" => !settings.has_option("--pre-stop") && is_unknown_hook(Handler(value)),
+            "preStop" => !settings.options.has("--pre-stop") && is_unknown_hook(Handler(value)),
             _ => true,
         };
         if stays {
@@ -101,7 +101,7 @@ pub(crate) fn has_probe_or_hook(derived: &Options, settings: &Settings) -> bool 
         .chain(HandlerKind::HOOKS)
         .map(HandlerKind::flag)
         .chain([other_containers::OTHER_PROBE_FLAG, health::PROBE_FLAG]);
-    flags.any(|flag| is_derived(flag) || settings.has_option(flag))
+    flags.any(|flag| is_derived(flag) || settings.options.has(flag))
 }
 
 /// Warns of probes that neither the kubelet nor the candidate will run as written.
@@ -129,7 +129,7 @@ fn handlers_to_options(
         let flag = kind.flag();
 
         match handler_json(kind, handler, work) {
-            _ if settings.has_option(flag) => report.change(format!("{flag} replaces its {kind}")),
+            _ if settings.options.has(flag) => report.change(format!("{flag} replaces its {kind}")),
             Ok((json, warnings)) => {
                 (settings.validate_handler)(flag, &json).map_err(|problem| Refusal::InvalidHandler {
                     handler: kind.key(),

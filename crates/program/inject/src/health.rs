@@ -46,7 +46,7 @@ type Check = (&'static str, String);
 
 /// Derives the `--health-*` options from the work's probes. `host` is the default for a probe without a host.
 pub(crate) fn options(work: Container, settings: &Settings, host: &str, report: &mut Report) -> Options {
-    if settings.has_health_check() || !settings.converts_probes {
+    if settings.options.has_health_check() || !settings.converts_probes {
         return Vec::new();
     }
 

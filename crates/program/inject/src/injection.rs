@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use crate::image::RecordedImage;
+use crate::injected_workload::InjectedWorkload;
 use crate::neighbours::Neighbours;
 use crate::record::InjectionRecord;
 use crate::standbys::services::refuse_idle_endpoints;
@@ -14,7 +15,7 @@ use crate::standbys::{InjectionTool, Standbys};
 use crate::workload::Workload;
 use crate::{
     Advice, Error, Readiness, Refusal, Report, Settings, SettingsSource, Traffic, candidate,
-    earlier_settings, injector_annotations, replicas, rollout,
+    earlier_settings, guard, injector_annotations, old_pods, replicas, rollout,
 };
 
 pub(crate) struct Injection<'a> {
@@ -51,6 +52,7 @@ impl<'a> Injection<'a> {
         let former = InjectionRecord::undo(workload)?;
         let earlier = earlier_settings::recover(&before);
         let settings = self.source.settings(earlier.as_ref()).map_err(Refusal::Settings)?;
+        guard::refuse_unclear_pod(before.template(), settings.mode)?;
         if former.is_some() && earlier.is_none() {
             report.warn(
                 "the settings of the last injection cannot be read, because its pods were changed or it is too old: give \
@@ -86,14 +88,8 @@ impl<'a> Injection<'a> {
         if former.is_some() && !rollout::has_revision(&before) && rollout::has_revision(workload) {
             rollout::warn_of_rollout_without_trial(&settings, report);
         }
-        let is_continued = |former: &InjectionRecord| {
-            (&former.election, former.key_prefix()) == (&record.election, record.key_prefix())
-        };
-        // Skip the check of old pods during a change of voters: with `--former-voter`, old and new pods share
-        // one election.
-        if !(settings.has_option("--former-voter") && former.as_ref().is_some_and(is_continued)) {
-            rollout::check_old_pods(&before, &settings, former.as_ref(), &record, report)?;
-        }
+        let now = InjectedWorkload { workload, record: &record };
+        old_pods::check(&before, former.as_ref(), now, &settings, report)?;
 
         let services = &self.neighbours.services(workload);
         let standbys = Standbys { workload, record: &record, neighbours: self.neighbours, services };

@@ -1,15 +1,13 @@
-//! Handles a `quorate exec` that the work's command already has, as in an image built by
+//! Handles a `quorate exec` that a container's command already has, in a script or as in an image built by
 //! docs/hosts/docker.md.
 //!
-//! Below the injected candidate, that `exec` would inherit the election, and wait for a lease that its parent
-//! holds.
+//! Below the injected candidate, such an `exec` inherits the election and the port. Only a job with an
+//! election of its own can run there.
 
 use serde_json::Value;
 
-use crate::{Refusal, Report};
-
-pub(crate) const REMEDY: &str =
-    "give the worker's own command in the container or as --command, and the flags of exec as --options";
+use crate::views::Container;
+use crate::{GivenOptions, Refusal, Report, fields};
 
 /// Removes the first `quorate exec --` from a command. An `exec` with settings of its own, in flags or by
 /// `env`, stays.
@@ -22,32 +20,52 @@ pub(crate) fn without_exec_wrapper(command: &[Value]) -> Vec<Value> {
     }
 }
 
-/// Refuses a command whose `quorate exec` is sure to join the candidate's election, and warns of one that
-/// may.
-pub(crate) fn check(command: &[Value], args: &[Value], report: &mut Report) -> Result<(), Refusal> {
-    let line = command.iter().chain(args).filter_map(Value::as_str);
-    let words: Vec<&str> = line.flat_map(str::split_whitespace).collect();
-    for start in (0..words.len()).filter(|start| is_exec(&words[*start..])) {
-        let flags = || words[start..].iter().take_while(|word| **word != "--");
-        let has = |names: &[&str]| flags().any(|flag| names.iter().any(|name| flag.starts_with(name)));
-        let has_own_election = has(&["--election", "--config", "-c"]);
-        // A job takes a free port, but a service fails on the candidate's.
-        if has_own_election && has(&["--once", "--acquire-timeout", "--on-exit", "--listen"]) {
-            continue;
-        }
-
-        if start == 0 && !has_own_election {
-            return Err(Refusal::NestedExec);
-        }
-        report.warn(format!(
-            "its command has a `quorate exec`, which never leads if it inherits the election or the port: {REMEDY}"
-        ));
-        break;
+/// Fails if `command`, followed by the container's `args`, has a `quorate exec` that may be a service.
+pub(crate) fn refuse_service(container: Container, command: &[Value]) -> Result<(), Refusal> {
+    // With `--on-exit exit` alone, `exec` takes the port and the variables of a service.
+    let is_job = |options: &GivenOptions| options.gives_up() || options.is_job() && options.has("--election");
+    if options_of_each_exec(container, command).iter().all(is_job) {
+        return Ok(());
     }
+    Err(Refusal::OwnExec { container: container.name().into() })
+}
+
+/// Checks the command that the candidate is about to wrap.
+pub(crate) fn check(work: Container, command: &[Value], report: &mut Report) -> Result<(), Refusal> {
+    refuse_service(work, command)?;
+    let has_own_election = |options: &GivenOptions| options.has("--election") || options.has("--config");
+    if options_of_each_exec(work, command).iter().all(has_own_election) {
+        return Ok(());
+    }
+    if is_exec(&words(work, command)) {
+        return Err(Refusal::NestedExec);
+    }
+    report.warn(
+        "its command has a `quorate exec` that never leads if it inherits the candidate's election: write \
+         `quorate exec --election NAME`",
+    );
     Ok(())
 }
 
-/// Whether the words begin with `quorate exec`.
-pub(crate) fn is_exec(words: &[&str]) -> bool {
-    matches!(words, [program, "exec", ..] if program.rsplit('/').next() == Some("quorate"))
+/// Whether the word names the program `quorate`.
+pub(crate) fn is_quorate(program: &str) -> bool {
+    program.rsplit('/').next() == Some("quorate")
+}
+
+fn is_exec(words: &[&str]) -> bool {
+    matches!(words, [program, "exec", ..] if is_quorate(program))
+}
+
+fn options_of_each_exec(container: Container, command: &[Value]) -> Vec<GivenOptions> {
+    let words = words(container, command);
+    let starts = (0..words.len()).filter(|start| is_exec(&words[*start..]));
+    let options = |start: usize| words[start + 2..].iter().copied().take_while(|word| *word != "--");
+    starts.map(|start| GivenOptions::parse(options(start))).collect()
+}
+
+/// The words of a command and of the scripts in it, without the punctuation of a shell.
+fn words<'a>(container: Container<'a>, command: &'a [Value]) -> Vec<&'a str> {
+    let is_separator = |one: char| one.is_whitespace() || ";&|()`'\"\\".contains(one);
+    let line = fields::strings(command).chain(fields::strings(container.args()));
+    line.flat_map(|text| text.split(is_separator)).filter(|word| !word.is_empty()).collect()
 }

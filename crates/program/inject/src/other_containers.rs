@@ -22,7 +22,7 @@ pub(crate) fn probe_options(
     settings: &Settings,
     report: &mut Report,
 ) -> Options {
-    if settings.has_option(OTHER_PROBE_FLAG) {
+    if settings.options.has(OTHER_PROBE_FLAG) {
         return Options::new();
     }
 

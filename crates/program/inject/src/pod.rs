@@ -8,30 +8,15 @@ pub(crate) mod owner;
 
 use serde_json::{Value, json};
 
-use crate::candidate::{self, CONTAINER_AND_PORT_NAME};
-use crate::nested_exec::is_exec;
 use crate::record::InjectionRecord;
 use crate::standbys::{InjectionTool, Standbys};
 use crate::views::{Container, PodTemplate, Resource, View, WorkloadObject};
 use crate::workload::{Kind, Workload};
-use crate::{ImageConfig, Mode, Neighbours, PodGroup, Readiness, Refusal, Report, Settings, fields, rollout};
+use crate::{
+    ImageConfig, Mode, Neighbours, PodGroup, Readiness, Refusal, Report, Settings, candidate, guard,
+    injector_annotations, rollout,
+};
 pub use owner::Owner;
-
-/// Whether a pod has a candidate or an agent, added by `quorate inject`, by the injector or by hand.
-///
-/// The policy in `charts/quorate/templates/injector/policy.yaml` has the same rule.
-#[must_use]
-pub fn has_candidate(pod: &Value) -> bool {
-    let is_added = |container: Container| container.name() == CONTAINER_AND_PORT_NAME;
-    let runs_exec = |container: Container| {
-        let line = fields::strings(container.command()).chain(fields::strings(container.args()));
-        let words: Vec<&str> = line.flat_map(|word| word.split(' ')).collect();
-        words.windows(2).any(is_exec)
-    };
-    let spec = PodTemplate(pod).spec();
-    spec.containers().any(|container| is_added(container) || runs_exec(container))
-        || spec.init_containers().any(|container| is_added(container) && container.is_sidecar())
-}
 
 /// The name and configuration of the image from which an injected pod's command was read.
 #[must_use]
@@ -43,6 +28,7 @@ pub fn recorded_image(pod: &Value) -> Option<(String, ImageConfig)> {
 /// A pod that is about to be created, and is to get a candidate.
 pub struct Pod<'a> {
     original: &'a Value,
+    owners: &'a [Value],
     /// A stand-in for the pod's workload, with the pod as its template.
     workload: Workload,
     settings: Settings,
@@ -64,8 +50,10 @@ impl<'a> Pod<'a> {
     ///
     /// # Errors
     ///
-    /// The election cannot be derived from the pod's owners, and the settings name no election.
-    pub fn new(pod: &'a Value, owners: &[Value], mut settings: Settings) -> Result<Self, Refusal> {
+    /// The pod may have a guard of its own, or its election can neither be derived from its owners nor is it
+    /// named.
+    pub fn new(pod: &'a Value, owners: &'a [Value], mut settings: Settings) -> Result<Self, Refusal> {
+        guard::refuse_unclear_pod(PodTemplate(pod), settings.mode)?;
         let (kind, name) = match owner::workload(pod, owners) {
             Ok(workload) => workload,
             Err(_) if settings.election.is_some() || settings.mode == Mode::Agent => {
@@ -90,7 +78,7 @@ impl<'a> Pod<'a> {
             let command = work.map(Container::raw_command).cloned().unwrap_or_default();
             workload.container_mut(&record.container)?.command().replace(command);
         }
-        Ok(Self { original: pod, workload, settings })
+        Ok(Self { original: pod, owners, workload, settings })
     }
 
     /// The image whose configuration [`Self::inject`] needs.
@@ -119,7 +107,7 @@ impl<'a> Pod<'a> {
     ) -> Result<InjectedPod, Refusal> {
         let images = self.needed_image().zip(image);
         self.settings.images.extend(images);
-        let Self { original, mut workload, settings } = self;
+        let Self { original, owners, mut workload, settings } = self;
 
         let mut report = Report::new(&workload);
         let record = candidate::add(&mut workload, &settings, &mut report)?;
@@ -128,6 +116,9 @@ impl<'a> Pod<'a> {
             return Err(Refusal::UnknownContainer { name: name.clone() });
         }
         record.store(&mut workload)?;
+        // A ReplicaSet has the annotations of its Deployment.
+        let owners = owners.iter().map(Resource::metadata);
+        injector_annotations::warn_of_misplaced_election(owners, &workload, &record, &mut report);
 
         if settings.readiness == Readiness::Leader {
             rollout::warn_of_needed_strategy(&workload, &settings, &mut report);

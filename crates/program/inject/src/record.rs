@@ -26,8 +26,8 @@ pub(crate) struct InjectionRecord {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) clients: Vec<String>,
     pub(crate) election: String,
-    /// Describes the voters, by their Helm release or as a list. Two injections share an election if this
-    /// field and `election` are equal.
+    /// Describes the voters, by their Helm release or as a list. The chart's policy of warnings reads the key
+    /// prefix from it.
     pub(crate) voters: String,
     /// Variables that were added to the container of the work.
     pub(crate) env: Vec<String>,
@@ -56,17 +56,27 @@ pub(crate) struct InjectionRecord {
     /// Whether the container of the work got the capability `KILL`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_added_kill: bool,
+    /// Records from before 0.10.0 lack this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) choices: Option<Choices>,
 }
 
-/// Precedes a key prefix in [`InjectionRecord::voters`].
-pub(crate) const KEY_PREFIX_SEPARATOR: &str = ", with the key prefix ";
+/// What the injected manifest does not show of the user's flags. It has no values, because those may be secret.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Choices {
+    /// The names of the candidate's options that the injection has derived. The user has given all others.
+    pub(crate) derived: Vec<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) no_health: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) no_trials: bool,
+    /// Whether `imagePullPolicy` was given. Otherwise the API server has filled it in.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_pull_policy: bool,
+}
 
 impl InjectionRecord {
-    /// The key prefix, if the options give one.
-    pub(crate) fn key_prefix(&self) -> Option<&str> {
-        self.voters.split_once(KEY_PREFIX_SEPARATOR).map(|(_, prefix)| prefix)
-    }
-
     pub(crate) fn is_agent(&self) -> bool {
         !self.clients.is_empty()
     }

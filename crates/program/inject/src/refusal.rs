@@ -5,10 +5,10 @@ use crate::candidate::command::CommandError;
 use crate::candidate::leader_label::LabelError;
 use crate::candidate::once::OnceError;
 use crate::fields::ShapeError;
-use crate::nested_exec;
 use crate::pod::owner::OwnerError;
 use crate::record::RECORD_ANNOTATION;
 use crate::skip_reason::SkipReason;
+use crate::workload::INJECT_KEY;
 
 /// Why a workload or pod cannot be changed as asked. Each message gives cause and remedy, and is worded to
 /// follow the workload's name.
@@ -26,6 +26,18 @@ pub enum Refusal {
     Shape(#[from] ShapeError),
     #[error(transparent)]
     Skipped(SkipReason),
+    #[error(
+        "it is a voter, and all voters have to run at once: remove the label {INJECT_KEY}, or leave it out of --only"
+    )]
+    Voter,
+    #[error(
+        "the container {container} has a `quorate exec` that may be a service, so it is unclear whether the work is \
+         guarded. To get a candidate, remove that `exec` from the command, or give the worker's own command as \
+         --command if the image has it, and give its flags as --options. If it runs a job, write `quorate exec \
+         --election NAME --acquire-timeout DURATION` or `quorate exec --election NAME --once`. If it guards the work \
+         already, remove the label {INJECT_KEY}, or leave the workload out of --only"
+    )]
+    OwnExec { container: String },
     #[error("{0}, so the pod's election cannot be derived: name the election with --election")]
     UnknownElection(OwnerError),
 
@@ -34,9 +46,17 @@ pub enum Refusal {
     PortInUse,
     #[error("its pods have a {what} named {name} already: rename it")]
     NameTaken { what: &'static str, name: String },
+    #[error(
+        "the container {container} has a volume at {path}, where the candidate needs its own: mount it elsewhere. A \
+         job in that container finds a configuration file by `quorate exec --config FILE`"
+    )]
+    MountTaken { container: String, path: String },
     #[error("the container {container} sets {variable}: remove that, and give {flag}")]
     VariableSet { container: String, variable: String, flag: &'static str },
-    #[error("its command is `quorate exec` already, and the worker would never run: {}", nested_exec::REMEDY)]
+    #[error(
+        "its command is `quorate exec` already, and the worker would never run: give the worker's own command in the \
+         container or as --command, and the flags of exec as --options"
+    )]
     NestedExec,
     #[error("the candidate would refuse the {handler}, so correct it or give {flag} in --options: {problem}")]
     InvalidHandler { handler: &'static str, flag: &'static str, problem: String },
@@ -75,6 +95,11 @@ pub enum Refusal {
         "the existing pods have no candidate, and with --replicas more pods would work at once than do now: {remedy}"
     )]
     MoreOldPods { remedy: String },
+    #[error(
+        "the existing pods have {old}, and the new pods would have {new}. Each prefix elects its own leader, so two \
+         pods would work at once. To keep the prefix, {keep}. To change it, {remedy}"
+    )]
+    KeyPrefixChanged { old: String, new: String, keep: String, remedy: String },
     #[error(
         "{} would send requests to standbys, in which the work does not run. Give one of these flags:\n  \
          --traffic all keeps the output of earlier versions: requests that reach a standby fail.\n  \

@@ -1,5 +1,4 @@
-//! Sets a rollout strategy that completes although only the leader is Ready, and warns of old pods that would
-//! work alongside the new leader.
+//! Sets a rollout strategy that completes although only the leader is Ready.
 
 use serde_json::{Value, json};
 
@@ -7,7 +6,7 @@ use crate::fields::{self, ShapeError};
 use crate::record::InjectionRecord;
 use crate::views::{ResourceMut, Strategy, WorkloadSpec};
 use crate::workload::{Kind, Workload};
-use crate::{Mode, Readiness, Refusal, Report, Settings};
+use crate::{Mode, Readiness, Report, Settings};
 
 /// The largest replica count for which `maxUnavailable: 99%` rounds down to all pods but one.
 const MAX_REPLICAS_TO_KEEP_ONE_OLD_POD: u64 = 100;
@@ -159,66 +158,6 @@ pub(crate) fn warn_of_canaries(workload: &Workload, settings: &Settings, report:
             "canary and preview pods are in the same election: one that leads does all the work, whatever its weight",
         );
     }
-}
-
-/// Warns if old pods, without a candidate or in another election, would work alongside the new leader. Fails
-/// if `--replicas` would add pods without a candidate to a live workload. `before` is the workload as it was
-/// read.
-pub(crate) fn check_old_pods(
-    before: &Workload,
-    settings: &Settings,
-    former: Option<&InjectionRecord>,
-    record: &InjectionRecord,
-    report: &mut Report,
-) -> Result<(), Refusal> {
-    let old = match former {
-        // No warning when an agent is first added: the application itself decides what to do without a lease.
-        None if record.is_agent() => return Ok(()),
-        None => "the existing pods have no candidate",
-        Some(former) if (&former.election, &former.voters) == (&record.election, &record.voters) => {
-            return Ok(());
-        }
-        Some(former) if former.is_agent() && record.is_agent() => "the existing pods use different voters",
-        Some(_) => "the existing pods are in a different election",
-    };
-
-    let spec = before.spec();
-    let named = before.kubectl_arguments();
-    let replicas = spec.replica_count();
-    let desired = if before.has_replicas() { settings.replicas.map(u64::from) } else { None };
-    // More replicas mean more old pods, because a Deployment scales up its old revision first, whatever its
-    // strategy.
-    let adds_old_pods = desired.is_some_and(|desired| desired > replicas);
-    let remedy = match before.kind {
-        Kind::Job | Kind::Pod => return Ok(()),
-        _ if before.is_fully_scaled_down() => {
-            report.note(
-                "it is scaled to 0. Terminating pods do not show here, so make sure that they are gone",
-            );
-            return Ok(());
-        }
-        _ if replicas == 0 => "wait until they are gone".to_owned(),
-        _ if spec.strategy().is_recreate() && !adds_old_pods => return Ok(()),
-        Kind::Deployment | Kind::StatefulSet | Kind::Rollout => format!(
-            "first run `kubectl scale {named} --replicas 0`, wait until they are gone, and give --replicas {}",
-            desired.unwrap_or(replicas.max(2))
-        ),
-        Kind::DaemonSet => format!("first run `kubectl delete {named} --cascade=foreground`"),
-        Kind::CronJob => "apply this while none of its Jobs runs".to_owned(),
-    };
-
-    if adds_old_pods && former.is_none() && before.is_live() {
-        return Err(Refusal::MoreOldPods { remedy });
-    }
-    let consequence = format!(
-        "during this rollout the old pods keep working alongside the new leader. To avoid that, {remedy}"
-    );
-    if former.is_some() || before.is_live() {
-        report.warn(format!("{old}: {consequence}"));
-    } else {
-        report.note(format!("if it is deployed already, {consequence}"));
-    }
-    Ok(())
 }
 
 /// Whether the candidate's command has the derived `--revision`, which trials need.

@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use crate::ImageConfig;
+use crate::{GivenOptions, ImageConfig};
 
 /// The settings for the injection of one workload.
 #[derive(Clone, Debug)]
@@ -49,7 +49,7 @@ pub struct Settings {
     /// Whether a new revision must pass a trial before its pods are Ready, in workloads that support trials.
     pub allows_trials: bool,
     /// Extra options for `quorate exec`, `run` or `agent`. Each replaces a derived option of the same name.
-    pub options: Vec<String>,
+    pub options: GivenOptions,
     /// The entries of `options` that set configuration keys, as names and values of environment variables.
     pub variables: Vec<(String, String)>,
     /// Validates the flag and JSON value of a probe or hook. The error says why the candidate would refuse
@@ -122,53 +122,11 @@ pub enum Traffic {
 }
 
 impl Settings {
-    /// Whether `options` has this flag.
-    #[must_use]
-    pub fn has_option(&self, flag: &str) -> bool {
-        self.options.iter().any(|word| word.split('=').next() == Some(flag))
-    }
-
-    /// The values that `options` has for this flag.
-    pub fn option_values<'a>(&'a self, flag: &'a str) -> impl Iterator<Item = &'a str> {
-        self.options.iter().enumerate().filter_map(move |(index, word)| match word.strip_prefix(flag)? {
-            "" => self.options.get(index + 1).map(String::as_str),
-            rest => rest.strip_prefix('='),
-        })
-    }
-
-    /// Whether `options` sets the target of a health check.
-    #[must_use]
-    pub fn has_health_check(&self) -> bool {
-        ["--health-http", "--health-tcp", "--health-cmd", "--health-probe"]
-            .iter()
-            .any(|flag| self.has_option(flag))
-    }
-
-    /// The first flag in `options` that names or adjusts a health check.
-    #[must_use]
-    pub fn health_option(&self) -> Option<&str> {
-        let mut flags = self.options.iter().filter_map(|word| word.split('=').next());
-        flags.find(|flag| flag.starts_with("--health-"))
-    }
-
     /// Whether workloads other than Jobs get trials. There are no trials with a sidecar or `--promote`, where
     /// the work runs in every pod, or with `--acquire-timeout`, which makes the work a job.
     #[must_use]
     pub fn has_rollout_trials(&self) -> bool {
-        self.allows_trials
-            && self.mode == Mode::Exec
-            && !self.has_promote_option()
-            && !self.has_option("--acquire-timeout")
-    }
-
-    /// Whether a job is to run in only one of the clusters that start it.
-    #[must_use]
-    pub fn is_once(&self) -> bool {
-        self.has_option("--once")
-    }
-
-    pub(crate) fn has_promote_option(&self) -> bool {
-        self.has_option("--promote")
+        self.allows_trials && self.mode == Mode::Exec && !self.options.promotes() && !self.options.gives_up()
     }
 }
 
@@ -176,13 +134,6 @@ impl SettingsSource for Settings {
     fn settings(&self, _: Option<&Settings>) -> Result<Cow<'_, Settings>, String> {
         Ok(Cow::Borrowed(self))
     }
-}
-
-/// Groups command-line arguments by flag. Yields each flag's name, and the arguments that make up the flag
-/// and its value.
-pub fn option_groups(options: &[String]) -> impl Iterator<Item = (&str, &[String])> {
-    let groups = options.chunk_by(|_, next| !next.starts_with("--"));
-    groups.map(|words| (words[0].split('=').next().unwrap_or_default(), words))
 }
 
 impl Voters {

@@ -1,9 +1,9 @@
 //! Decides which workloads `quorate inject` leaves alone.
 
 use crate::record::RECORD_ANNOTATION;
-use crate::views::{Container, Metadata};
+use crate::views::Metadata;
 use crate::workload::{INJECT_KEY, Kind, Workload};
-use crate::{Refusal, nested_exec};
+use crate::{Refusal, guard};
 
 /// Why a workload is left alone.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -13,7 +13,9 @@ pub enum SkipReason {
          trials"
     )]
     WorkloadRef { kind: String, name: String },
-    #[error("it runs a candidate or a voter already")]
+    #[error("it has a candidate already")]
+    HasCandidate,
+    #[error("it is a voter, or one of its containers is a candidate or an agent")]
     RunsQuorate,
     #[error("another object controls it; inject that one, or name this one with --only")]
     Controlled,
@@ -47,8 +49,8 @@ impl SkipReason {
             return if is_meant { Err(Refusal::Skipped(reason)) } else { Ok(Some(reason)) };
         }
 
-        if !has_record(workload) && workload.pod().all_containers().any(runs_quorate) {
-            return Ok(Some(Self::RunsQuorate));
+        if !has_record(workload) && guard::has_candidate(workload.template().raw()) {
+            return Ok(Some(Self::HasCandidate));
         }
         Ok(if only.is_empty() { Self::unless_named(workload) } else { None })
     }
@@ -65,6 +67,8 @@ impl SkipReason {
             Some(Self::DisabledByLabel)
         } else if has_opted_in(workload) {
             None
+        } else if guard::runs_quorate_service(workload.pod()) {
+            Some(Self::RunsQuorate)
         } else if workload.metadata().annotation("helm.sh/hook").is_some() {
             Some(Self::HelmHook)
         } else {
@@ -94,13 +98,4 @@ fn has_setting(workload: &Workload, read: fn(Metadata<'_>) -> Option<&str>, sett
 
 pub(crate) fn has_record(workload: &Workload) -> bool {
     workload.template().metadata().has_annotation(RECORD_ANNOTATION)
-}
-
-/// Whether the container is a chart's candidate or voter, or was given a candidate by hand.
-fn runs_quorate(container: Container) -> bool {
-    let has_configuration = container
-        .volume_mounts()
-        .any(|mount| matches!(mount.mount_path(), "/etc/quorate" | "/etc/quorate-voter"));
-    let words: Vec<&str> = container.command().iter().map(|word| word.as_str().unwrap_or_default()).collect();
-    has_configuration || nested_exec::is_exec(&words)
 }

@@ -1,9 +1,11 @@
 //! How the work ends: its stop signal, its time to stop, and the fields that now apply to the candidate as
 //! well.
 
+use serde_json::Value;
+
 use crate::record::InjectionRecord;
 use crate::views::{Container, ContainerMut, Handler, HandlerKind, JobSpec, PodSpec};
-use crate::{Mode, Report, Settings, image};
+use crate::{Mode, Report, Settings, fields, image};
 
 pub(crate) const DRAIN_TIMEOUT_VARIABLE: &str = "QUORATE_TIMING_DRAIN_TIMEOUT";
 /// The signal that stops a candidate cleanly.
@@ -19,7 +21,7 @@ const MAX_DRAIN_SECONDS: u64 = 3600;
 pub(crate) fn drain_seconds(pod: PodSpec, work: Container, settings: &Settings) -> u64 {
     // With `--promote` the kubelet runs preStop before it signals the candidate, so the hook's sleep uses up
     // part of the grace period.
-    let is_hook_first = settings.mode == Mode::Exec && settings.has_promote_option();
+    let is_hook_first = settings.mode == Mode::Exec && settings.options.promotes();
     let grace =
         grace_seconds(pod).saturating_sub(if is_hook_first { pre_stop_sleep_seconds(work) } else { 0 });
     grace.saturating_sub(LEASE_RELEASE_SECONDS).max(grace / 2).min(MAX_DRAIN_SECONDS)
@@ -41,7 +43,7 @@ pub(crate) fn stop_signal(
     record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Option<String> {
-    let is_given = settings.has_option("--stop-signal");
+    let is_given = settings.options.has("--stop-signal");
     let Some(signal) = work.stop_signal() else {
         if !is_given && record.image.is_none() {
             report.change(
@@ -63,7 +65,7 @@ pub(crate) fn stop_signal(
 /// The value of `--stop-signal`, if the image was read and has a `STOPSIGNAL`.
 fn signal_of_image(settings: &Settings, record: &InjectionRecord, report: &mut Report) -> Option<String> {
     let signal = record.image.as_ref()?.config.stop_signal.as_deref()?;
-    if settings.has_option("--stop-signal") {
+    if settings.options.has("--stop-signal") {
         report.change("--stop-signal replaces its image's STOPSIGNAL");
         return None;
     }
@@ -97,7 +99,7 @@ pub(crate) fn warn_of_changes(pod: PodSpec, work: Container, settings: &Settings
         report.warn(format!(
             "terminationGracePeriodSeconds is {grace}, but the work gets at most an hour to stop"
         ));
-    } else if !settings.has_promote_option() && pre_stop_sleep_seconds(work) >= drain.max(1) {
+    } else if !settings.options.promotes() && pre_stop_sleep_seconds(work) >= drain.max(1) {
         report.warn(format!(
             "the preStop hook sleeps for {} s, and hook and work together have {drain} s to stop: raise \
              terminationGracePeriodSeconds",
@@ -114,7 +116,7 @@ pub(crate) fn warn_of_changes(pod: PodSpec, work: Container, settings: &Settings
         }
     }
 
-    if settings.has_promote_option() && work.handler(HandlerKind::PreStop).is_some() {
+    if settings.options.promotes() && work.handler(HandlerKind::PreStop).is_some() {
         report.warn(
             "with --promote the kubelet runs the preStop hook, within the grace period and not at a handover: use \
              --demote for that",
@@ -123,10 +125,34 @@ pub(crate) fn warn_of_changes(pod: PodSpec, work: Container, settings: &Settings
     if work.termination_message_policy() == "FallbackToLogsOnError" {
         report.warn("terminationMessagePolicy: the end of the log also has lines of the candidate");
     }
-    if !work.restart_policy_rules().is_empty() {
+}
+
+/// Warns that the container's `restartPolicyRules` also apply to the candidate.
+pub(crate) fn warn_of_restart_rules(work: Container, is_job: bool, report: &mut Report) {
+    if is_job {
+        warn_of_exit_code_rules("restartPolicyRules", work.restart_policy_rules(), "exitCodes", report);
+    } else if !work.restart_policy_rules().is_empty() {
         report
             .warn("restartPolicyRules also see the candidate's own exit codes, such as 75 for a lost lease");
     }
+}
+
+/// Warns that the `rules` in `field`, which list exit codes under `key`, also see those of a job's candidate.
+fn warn_of_exit_code_rules(field: &str, rules: &[Value], key: &str, report: &mut Report) {
+    if rules.is_empty() {
+        return;
+    }
+    let lists =
+        |code: u8| rules.iter().any(|rule| fields::items(&rule[key]["values"]).contains(&code.into()));
+    let missed = if lists(75) && !lists(124) {
+        ". So the rule on 75 misses a lost lease: add 124 if it is also meant for a job that has begun"
+    } else {
+        ""
+    };
+    report.warn(format!(
+        "the rules of {field} also see the candidate's own exit codes: 75 if the job never began, and 124 if it was \
+         stopped, as after a lost lease{missed}"
+    ));
 }
 
 /// Warns of a Job's deadline and failure policy, which now also apply to the candidate.
@@ -134,7 +160,5 @@ pub(crate) fn warn_of_job_limits(job: JobSpec, report: &mut Report) {
     if job.active_deadline_seconds().or(job.pod().active_deadline_seconds()).is_some() {
         report.warn("activeDeadlineSeconds also counts the time for which a pod waits for the lease");
     }
-    if !job.pod_failure_rules().is_empty() {
-        report.warn("podFailurePolicy also sees the candidate's own exit codes, such as 75 for a lost lease");
-    }
+    warn_of_exit_code_rules("podFailurePolicy", job.pod_failure_rules(), "onExitCodes", report);
 }

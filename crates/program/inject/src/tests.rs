@@ -20,7 +20,9 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use crate::workload::Kind;
-use crate::{Error, Mode, Output, Readiness, Settings, Traffic, Voters, inject, manifests, remove};
+use crate::{
+    Error, GivenOptions, Mode, Output, Readiness, Settings, Traffic, Voters, inject, manifests, remove,
+};
 
 /// A manifest in the style that people write, with comments.
 const BILLING_MANIFEST: &str = include_str!("tests/billing.yaml");
@@ -45,7 +47,7 @@ fn settings() -> Settings {
         port: None,
         converts_probes: true,
         allows_trials: true,
-        options: Vec::new(),
+        options: GivenOptions::default(),
         variables: Vec::new(),
         validate_handler: |_, _| Ok(()),
     }
@@ -56,7 +58,7 @@ fn sidecar() -> Settings {
 }
 
 fn with_roles() -> Settings {
-    Settings { options: vec!["--promote=up".into(), "--demote=down".into()], ..settings() }
+    Settings { options: GivenOptions::parse(["--promote=up", "--demote=down"]), ..settings() }
 }
 
 fn leader_readiness() -> Settings {

@@ -90,7 +90,10 @@ fn unknown_annotation_message(name: &str) -> String {
 
 /// Extends a message of `quorate inject` with the equivalent annotation for each flag that the message names.
 pub(crate) fn append_annotation_hints(message: &str) -> String {
-    let words: Vec<&str> = message.split(|one: char| !one.is_ascii_alphanumeric() && one != '-').collect();
+    // The flags in a quoted line of `quorate exec` are those of the pod's own command.
+    let parts = message.split('`').filter(|part| !part.starts_with("quorate exec"));
+    let words: Vec<&str> =
+        parts.flat_map(|part| part.split(|one: char| !one.is_ascii_alphanumeric() && one != '-')).collect();
     let named = flag_names().filter(|name| words.iter().any(|word| word.strip_prefix("--") == Some(name)));
     let named: Vec<String> = named.map(|name| format!("--{name} is the annotation {PREFIX}{name}")).collect();
     if named.is_empty() {
@@ -142,7 +145,9 @@ mod tests {
             append_annotation_hints("give --image-pull-secret, too"),
             "give --image-pull-secret, too (in a pod, --image-pull-secret is the annotation quorate.dev/image-pull-secret)"
         );
-        assert_eq!(append_annotation_hints("--ttl is too short"), "--ttl is too short");
+        for message in ["--ttl is too short", "write `quorate exec --once`"] {
+            assert_eq!(append_annotation_hints(message), message);
+        }
     }
 
     proptest! {

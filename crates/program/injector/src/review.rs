@@ -112,7 +112,8 @@ impl Reviewer {
         }
 
         let (owners, neighbours) = tokio::join!(read_owners(namespace, object), namespace.neighbours());
-        let pod = Pod::new(object, &owners?, settings.clone()).map_err(|refusal| refusal.to_string())?;
+        let owners = owners?;
+        let pod = Pod::new(object, &owners, settings.clone()).map_err(|refusal| refusal.to_string())?;
         let image = async {
             Some(self.images.find(namespace, object, &pod.needed_image()?, permit, &mut warnings).await)
         };

@@ -1,5 +1,5 @@
 //! Reports labelled pods that run without a candidate, because they were created before the webhook and the
-//! policy existed.
+//! policy existed, or an earlier version let them pass.
 //!
 //! The injector never deletes such pods: their owner has to choose when the work is interrupted.
 
@@ -74,7 +74,7 @@ fn report(
                 workload,
                 pods = names[..names.len().min(MAX_LOGGED_PODS)].join(","),
                 count,
-                "these labelled pods have no candidate, so they all work: delete them, and their successors get one"
+                "these labelled pods have no candidate, so they may all work: restart their workload. Its new pods get one, or are refused with the reason"
             );
         }
     }

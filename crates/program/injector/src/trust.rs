@@ -11,10 +11,7 @@ pub(crate) fn warning(release_trust: &str, pod: &Value, settings: &Settings) -> 
     let mut containers = pod["spec"][list].as_array()?.iter();
     let candidate = containers.find(|container| find_by_name(&container["ports"], "quorate").is_some())?;
     let given = |flag, variable| {
-        settings
-            .option_values(flag)
-            .last()
-            .or_else(|| find_by_name(&candidate["env"], variable)?["value"].as_str())
+        settings.options.value(flag).or_else(|| find_by_name(&candidate["env"], variable)?["value"].as_str())
     };
     let own = given("--trust-servers", "QUORATE_TRUST_SERVERS").filter(|own| !own.is_empty())?;
     // The Helm release's key prefix is not known here, so assume the default, which most releases have.

@@ -41,6 +41,7 @@ pub(super) fn add(
     if record.clients.is_empty() {
         record.clients = pod.containers().names();
     }
+    let agent = parts.sidecar(options(Vec::new(), settings, record));
     let is_client = |container: Container| record.clients.iter().any(|name| name == container.name());
     pod.all_containers().filter(|container| is_client(*container)).try_for_each(refuse_socket_conflicts)?;
 
@@ -54,7 +55,7 @@ pub(super) fn add(
 
     // The agent starts as late as its clients allow, because it may reach the voters through an earlier
     // sidecar proxy.
-    edited.init_containers().append(vec![parts.sidecar(options(Vec::new(), settings))])?;
+    edited.init_containers().append(vec![agent])?;
     if let Some(Value::Array(all)) = edited.init_containers().get()
         && let Some(first) = all.iter().map(Container).position(is_client)
     {

@@ -24,17 +24,18 @@ pub(super) fn wrap_work_container(
 ) -> Result<Value, Refusal> {
     let PodParts { pod, work, settings, .. } = *parts;
     let command = command::work_command(parts, record, report)?;
-    nested_exec::check(&command, work.args(), report)?;
+    nested_exec::check(work, &command, report)?;
     report.change(format!("container {} runs its command only while it leads (quorate exec)", work.name()));
 
     let mut derived = supervision_options(parts, container, record, report)?;
-    if parts.original.is_job() && !settings.is_once() {
+    if parts.original.is_job() && !settings.options.is_once() {
         derived.extend([("--on-exit", "exit".into()), ("--on-lost", "exit".into())]);
         report.change("a pod waits until no other pod runs the command, and exits with the command's code");
     }
 
     capabilities::allow_signals(parts, &command, container, record, report);
-    let wrapper = [vec![PROGRAM_PATH.into(), "exec".into()], options(derived, settings), vec!["--".into()]];
+    let wrapper =
+        [vec![PROGRAM_PATH.into(), "exec".into()], options(derived, settings, record), vec!["--".into()]];
     container.command().replace([wrapper.concat(), command].concat().into());
     container.ports().append(vec![parts.port()])?;
     container.volume_mounts().append(parts.mounts())?;
@@ -71,7 +72,7 @@ fn supervision_options(
 ) -> Result<Options, Refusal> {
     let PodParts { original, pod, work, settings, .. } = *parts;
     let mut derived = probe_options(parts, report)?;
-    if !settings.has_promote_option() {
+    if !settings.options.promotes() {
         derived.extend(handlers::move_hooks_to_options(work, settings, container, record, report)?);
     }
     if parts.revision().is_some() && settings.converts_probes {
@@ -85,10 +86,10 @@ fn supervision_options(
     derived.extend(signal.map(|signal| ("--stop-signal", signal)));
     // Exit when the work fails, so that Kubernetes shows the crash. That also holds with `--on-exit restart`,
     // which is meant for work that exits with 0. A Job gets `--on-exit` instead.
-    if !original.is_job() && settings.option_values("--on-exit").all(|value| value == "restart") {
+    if !original.is_job() && settings.options.value("--on-exit").is_none_or(|value| value == "restart") {
         derived.push(("--on-failure", "exit".into()));
     }
-    if settings.is_once() {
+    if settings.options.is_once() {
         derived.extend(once::options(parts, report)?);
     }
 
@@ -112,6 +113,7 @@ fn supervision_options(
     }
 
     termination::warn_of_changes(pod, work, settings, report);
+    termination::warn_of_restart_rules(work, original.is_job() || settings.options.is_job(), report);
     if original.is_job() {
         termination::warn_of_job_limits(original.spec().job(), report);
     }
@@ -122,14 +124,15 @@ fn supervision_options(
 /// probes become a single health check.
 fn probe_options(parts: &PodParts, report: &mut Report) -> Result<Options, Refusal> {
     let PodParts { work, settings, .. } = *parts;
-    let cause = match settings.health_option() {
+    let cause = match settings.options.health_flag() {
         Some(flag) => flag,
         None if !settings.converts_probes => "--no-health",
-        None if settings.has_promote_option() => "--promote",
+        None if settings.options.promotes() => "--promote",
         None => return handlers::probe_options(work, settings, report),
     };
     let derived = health::options(work, settings, "localhost", report);
-    if derived.is_empty() && settings.health_option().is_some() && !settings.has_health_check() {
+    if derived.is_empty() && settings.options.health_flag().is_some() && !settings.options.has_health_check()
+    {
         return Err(Refusal::NoHealthCheck { flag: cause.into(), container: work.name().into() });
     }
     handlers::warn_of_replaced_probes(work, cause, report);
@@ -139,7 +142,7 @@ fn probe_options(parts: &PodParts, report: &mut Report) -> Result<Options, Refus
 /// Whether no cluster name is set, although another cluster could use the same voters. False for a chart
 /// release, whose values set the name.
 fn may_need_cluster_name(PodParts { work, settings, .. }: &PodParts) -> bool {
-    let is_named = settings.has_option("--cluster") || work.env().has("QUORATE_CLUSTER");
+    let is_named = settings.options.has("--cluster") || work.env().has("QUORATE_CLUSTER");
     !is_named
         && matches!(&settings.voters, Voters::Own(urls) if !urls.iter().all(|url| is_cluster_local_url(url)))
 }

@@ -75,7 +75,7 @@ fn validate(parts: &PodParts, identity: &str) -> Result<(), OnceError> {
         Err(OnceError::SeveralPods)
     } else if job.has_manual_selector() {
         Err(OnceError::ManualSelector)
-    } else if parts.settings.option_values("--identity").any(|given| given != identity) {
+    } else if parts.settings.options.value("--identity").is_some_and(|given| given != identity) {
         Err(OnceError::OwnIdentity)
     } else {
         Ok(())
@@ -91,7 +91,7 @@ fn min_hold_time(parts: &PodParts) -> Result<Duration, OnceError> {
     let limit = deadline.map_or(Duration::MAX, Duration::from_secs) / 2;
     let interval = spec.schedule().and_then(schedule::min_interval).unwrap_or(Duration::MAX);
 
-    let given = |flag| parts.settings.option_values(flag).find_map(duration::parse);
+    let given = |flag| parts.settings.options.duration(flag);
     match given("--hold-at-least") {
         Some(hold) if hold >= interval => Err(OnceError::HoldExceedsInterval { hold, interval }),
         Some(hold) if hold > limit => Err(OnceError::HoldExceedsDeadline { hold, limit }),

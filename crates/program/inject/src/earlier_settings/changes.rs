@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::default_image::{default_image, is_default_of_any_version};
-use crate::settings::option_groups;
-use crate::{Advice, Mode, Readiness, Report, Settings, Traffic, Voters};
+use crate::{Advice, GivenOption, Mode, Readiness, Report, Settings, Traffic, Voters};
 
 /// A setting that is not the default.
 struct ExplicitSetting {
@@ -102,9 +101,8 @@ fn explicit_settings(settings: &Settings) -> BTreeMap<String, ExplicitSetting> {
         explicit_settings.insert(flag.to_owned(), ExplicitSetting { value, display_text });
     }
 
-    for (flag, words) in option_groups(&settings.options) {
+    for GivenOption { flag, value, .. } in settings.options.iter() {
         let is_plain = |one: char| one.is_ascii_alphanumeric() || "-_./".contains(one);
-        let value = words.join(" ")[flag.len()..].trim_start_matches([' ', '=']).to_owned();
         let display_text =
             if value.chars().all(is_plain) { format!("{flag} {value}") } else { format!("{flag} …") };
         let given = ExplicitSetting {
@@ -112,7 +110,7 @@ fn explicit_settings(settings: &Settings) -> BTreeMap<String, ExplicitSetting> {
             display_text: format!("--options '{}'", display_text.trim_end()),
         };
         // Join the values of an option that is given several times.
-        explicit_settings.entry(flag.to_owned()).or_insert(given).value.push_str(&value);
+        explicit_settings.entry(flag.clone()).or_insert(given).value.push_str(value);
     }
     explicit_settings
 }

@@ -109,7 +109,7 @@ fn egress_connections<'a>(standbys: &'a Standbys, settings: &'a Settings) -> Vec
             all.push(Connection { peer, ports: vec![REDIS_PORT] });
         }
         Voters::Own(voters) => {
-            let voters = voters.iter().map(String::as_str).chain(settings.option_values("--former-voter"));
+            let voters = voters.iter().map(String::as_str).chain(settings.options.former_voters());
             let (hosts, ports): (Vec<&str>, BTreeSet<u64>) = voters.flat_map(addresses).unzip();
             needs_dns = hosts.iter().any(|host| !host.starts_with('[') && host.contains(char::is_alphabetic));
             all.extend(ports.into_iter().map(|port| Connection { peer: Peer::OwnVoter, ports: vec![port] }));

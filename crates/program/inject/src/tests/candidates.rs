@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{deployment, injected, pod, refusal, removed, settings, sidecar, with_roles, work, workload};
 use crate::fields::{items, strings};
-use crate::{Mode, Settings, Voters};
+use crate::{GivenOptions, Mode, Settings, Voters};
 
 pub(super) fn words(list: &Value) -> String {
     items(list).iter().map(|word| word.as_str().unwrap()).collect::<Vec<_>>().join(" ")
@@ -101,7 +101,7 @@ fn probe_becomes_health_check_with_same_timing() {
 fn explicit_options_override_derived_options() {
     let before = workload("Job", &json!({"livenessProbe": {"httpGet": {"port": 80}}}));
     let line = |settings: &Settings| words(&work(&injected(&before, settings).0)["command"]);
-    let options = ["--on-lost", "restandby", "--health-cmd=true"].map(String::from).to_vec();
+    let options = GivenOptions::parse(["--on-lost", "restandby", "--health-cmd=true"]);
     let own = line(&Settings { options, ..settings() });
     assert_eq!(
         own,

@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::candidates::words;
 use super::{deployment, injected, pod, removed, settings, sidecar, work};
-use crate::Settings;
 use crate::fields::items;
+use crate::{GivenOptions, Settings};
 
 fn option(object: &Value, flag: &str) -> Value {
     let mut words = items(&work(object)["command"]).iter().filter_map(Value::as_str);
@@ -182,7 +182,7 @@ fn health_check_never_uses_wrong_protocol() {
 #[test]
 fn on_exit_restart_option_adds_on_failure_exit_flag() {
     for (value, ends) in [("restart", true), ("hold", false)] {
-        let settings = Settings { options: vec!["--on-exit".into(), value.into()], ..settings() };
+        let settings = Settings { options: GivenOptions::parse(["--on-exit", value]), ..settings() };
         let (object, _) = injected(&deployment(&json!({})), &settings);
         assert_eq!(words(&work(&object)["command"]).contains("--on-failure=exit"), ends);
     }

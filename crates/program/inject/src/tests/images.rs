@@ -171,19 +171,26 @@ fn doubly_wrapped_workload_is_repaired_or_restored() {
 }
 
 #[test]
-fn nested_exec_is_flagged_unless_separate_lock() {
+fn exec_of_image_is_wrapped_only_if_it_runs_job() {
     let original = deployment(&json!({"command": null, "args": null}));
     let starting = |words: &[&str]| settings_with_image("work:1", Ok(image(words, &[], None)));
+    for words in [
+        &["quorate", "exec", "--ttl=5s", "--", "serve"][..],
+        &["sh", "-c", "exec quorate exec -- serve"],
+        &["quorate", "exec", "--election", "billing", "--listen", "[::]:1", "--", "serve"],
+        &["env", "QUORATE_ELECTION=a", "quorate", "exec", "--", "serve"],
+    ] {
+        assert!(refusal(&original, &starting(words)).contains("may be a service"), "{words:?}");
+    }
     assert!(
-        refusal(&original, &starting(&["quorate", "exec", "--ttl=5s", "--", "serve"])).contains("--options")
+        refusal(&original, &starting(&["quorate", "exec", "--once", "--", "job"]))
+            .contains("would never run")
     );
     for (words, warns) in [
-        (&["sh", "-c", "exec quorate exec -- serve"][..], true),
-        (&["quorate", "exec", "--election", "billing", "--", "serve"], true),
-        (&["env", "QUORATE_ELECTION=a", "quorate", "exec", "--", "serve"], true),
-        (&["sh", "-c", "quorate exec --once --election migrate -- migrate; serve"], false),
+        (["sh", "-c", "quorate exec --once -- migrate; serve"], true),
+        (["sh", "-c", "quorate exec --once --election migrate -- migrate; serve"], false),
     ] {
-        let (object, report) = injected(&original, &starting(words));
+        let (object, report) = injected(&original, &starting(&words));
         assert_eq!((wrapped_command(&object), report.contains("never leads")), (json!(words), warns));
     }
 }

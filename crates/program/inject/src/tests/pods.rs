@@ -9,8 +9,8 @@ use super::{deployment, injected, settings, workload};
 use crate::record::RECORD_ANNOTATION;
 use crate::workload::Workload;
 use crate::{
-    ImageConfig, InjectedPod, Mode, Neighbours, Owner, Pod, PodGroup, Readiness, Settings, Traffic,
-    has_candidate, inject,
+    GivenOptions, ImageConfig, InjectedPod, Mode, Neighbours, Owner, Pod, PodGroup, Readiness, Settings,
+    Traffic, has_candidate, inject,
 };
 
 fn owner(object: &Value) -> Value {
@@ -138,7 +138,7 @@ fn any_settings() -> impl Strategy<Value = Settings> {
         |settings| settings.converts_probes = false,
         |settings| settings.allows_trials = false,
         |settings| settings.pull_secrets = vec!["ours".into()],
-        |settings| settings.options = vec!["--stop-signal=INT".into()],
+        |settings| settings.options = GivenOptions::parse(["--stop-signal=INT"]),
     ];
 
     let modes = select(vec![Mode::Exec, Mode::Exec, Mode::Sidecar, Mode::Agent]);
@@ -289,7 +289,7 @@ fn leader_readiness_warns_of_required_strategy() {
 
 #[test]
 fn once_option_derives_minimum_hold_time_from_job_deadline() {
-    let settings = Settings { options: vec!["--once".into()], ..settings() };
+    let settings = Settings { options: GivenOptions::parse(["--once"]), ..settings() };
     let mut cron_job = workload("CronJob", &json!({}));
     cron_job["spec"]["jobTemplate"]["spec"]["activeDeadlineSeconds"] = 40.into();
     let (pod, owners) = pod_of(&cron_job);

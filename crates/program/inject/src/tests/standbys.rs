@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::pods::warnings_of_injector;
 use super::{injected, leader_readiness, pod, refusal, removed, settings, sidecar, workload};
 use crate::fields::items;
-use crate::{Mode, Readiness, Settings, Traffic};
+use crate::{GivenOptions, Mode, Readiness, Settings, Traffic};
 
 /// Two pods that serve on one port.
 pub(super) fn server(kind: &str) -> Value {
@@ -409,7 +409,7 @@ fn earlier_settings_are_recovered_after_image_and_probe_changes() {
         ..Default::default()
     };
     let images = [("work:1".to_owned(), Ok(image))].into();
-    let options = vec!["--ttl=5s".to_owned()];
+    let options = GivenOptions::parse(["--ttl=5s"]);
 
     for (mode, allows_trials) in [(Mode::Exec, true), (Mode::Exec, false), (Mode::Sidecar, true)] {
         let given = Settings {

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{
     deployment, injected, leader_readiness, refusal, removed, settings, sidecar, with_roles, work, workload,
 };
-use crate::{Settings, inject};
+use crate::{GivenOptions, Settings, inject};
 
 const KINDS: [&str; 5] = ["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob"];
 
@@ -87,10 +87,10 @@ fn old_pods_overlapping_new_leader_get_warning() {
     assert!(report.contains("election shop/deployment/a,"), "{report}");
     assert!(!warns(&once, &leader_readiness()));
     assert!(warns(&once, &Settings { election: Some("other".into()), ..settings() }));
-    assert!(warns(&once, &Settings { options: vec!["--key-prefix=other".into()], ..settings() }));
+    assert!(warns(&once, &Settings { options: GivenOptions::parse(["-c", "/other.yaml"]), ..settings() }));
     let own = Settings { voters: crate::Voters::Own(vec!["x=redis://x".into()]), ..settings() };
     assert!(warns(&once, &own));
-    assert!(!warns(&once, &Settings { options: vec!["--former-voter=a=redis://a".into()], ..own }));
+    assert!(!warns(&once, &Settings { options: GivenOptions::parse(["--former-voter=a=redis://a"]), ..own }));
     before["spec"]["strategy"] = json!({"type": "Recreate"});
     assert!(!warns(&before, &settings()));
 }

@@ -77,6 +77,11 @@ impl VolumeMount<'_> {
         self.mount_path().trim_end_matches('/') == directory
     }
 
+    /// Whether it mounts the directory, or something in it.
+    pub(crate) fn is_within(self, directory: &str) -> bool {
+        self.mount_path().strip_prefix(directory).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    }
+
     pub(crate) fn is_of(self, volume: Volume) -> bool {
         self.0["name"] == volume.0["name"]
     }

@@ -1,0 +1,109 @@
+//! Checks whether the pods that a workload has would work alongside its new leader, because they have no
+//! candidate or are in another election.
+
+use crate::effective_election::{EffectiveElection, KEY_PREFIX_VARIABLE, KeyPrefix};
+use crate::injected_workload::InjectedWorkload;
+use crate::record::InjectionRecord;
+use crate::workload::{Kind, Workload};
+use crate::{Refusal, Report, Settings, guard, injector_annotations};
+
+/// Warns of old pods that would keep working. Fails if their key prefix would change, or if `--replicas` would
+/// add pods without a candidate to a live workload. `before` is the workload as it was read, and `former` the
+/// record that it had.
+pub(crate) fn check(
+    before: &Workload,
+    former: Option<&InjectionRecord>,
+    now: InjectedWorkload,
+    settings: &Settings,
+    report: &mut Report,
+) -> Result<(), Refusal> {
+    let new = EffectiveElection::of(now);
+    // Applying the original manifest may have removed the candidate, and left its record.
+    let former = former.filter(|_| guard::has_candidate(before.template().raw()));
+    let old = former.map(|record| EffectiveElection::of(InjectedWorkload { workload: before, record }));
+    let old_prefix = match &old {
+        Some(old) => Some(old.key_prefix.clone()),
+        None => injector_annotations::key_prefix_of_running_pods(before, now.record),
+    };
+    if let Some(old_prefix) = old_prefix.filter(|prefix| prefix.may_differ_from(&new.key_prefix)) {
+        return match remedy(before, settings, report) {
+            Some(remedy) => Err(prefix_refusal(before, &old_prefix, &new.key_prefix, remedy)),
+            None => Ok(()),
+        };
+    }
+
+    let is_agent = now.record.is_agent();
+    let difference = match &old {
+        // No warning when an agent is first added: the application itself decides what to do without a lease.
+        None if is_agent => return Ok(()),
+        None => "the existing pods have no candidate",
+        Some(old) if old.name != new.name => "the existing pods are in a different election",
+        // During a change of voters, old and new pods share one election.
+        Some(_) if settings.options.former_voters().next().is_some() => return Ok(()),
+        Some(old) if old.voters != new.voters && is_agent => "the existing pods use different voters",
+        Some(old) if old.voters != new.voters => "the existing pods are in a different election",
+        Some(old) if old.file != new.file => {
+            "the existing pods read another configuration file, which may have other voters or another key prefix"
+        }
+        Some(_) => return Ok(()),
+    };
+    let Some(remedy) = remedy(before, settings, report) else { return Ok(()) };
+
+    if adds_old_pods(before, settings) && former.is_none() && before.is_live() {
+        return Err(Refusal::MoreOldPods { remedy });
+    }
+    let consequence = format!(
+        "during this rollout the old pods keep working alongside the new leader. To avoid that, {remedy}"
+    );
+    if former.is_some() || before.is_live() {
+        report.warn(format!("{difference}: {consequence}"));
+    } else {
+        report.note(format!("if it is deployed already, {consequence}"));
+    }
+    Ok(())
+}
+
+/// More replicas mean more old pods, because a Deployment scales up its old revision first, whatever its
+/// strategy.
+fn adds_old_pods(before: &Workload, settings: &Settings) -> bool {
+    let replicas = before.spec().replica_count();
+    before.has_replicas() && settings.replicas.is_some_and(|desired| u64::from(desired) > replicas)
+}
+
+/// How to stop the old pods first. `None` if no old pod can run next to a new one.
+fn remedy(before: &Workload, settings: &Settings, report: &mut Report) -> Option<String> {
+    let named = before.kubectl_arguments();
+    let replicas = before.spec().replica_count();
+    Some(match before.kind {
+        Kind::Job | Kind::Pod => return None,
+        _ if before.is_fully_scaled_down() => {
+            report.note(
+                "it is scaled to 0. Terminating pods do not show here, so make sure that they are gone",
+            );
+            return None;
+        }
+        _ if replicas == 0 => "wait until they are gone".to_owned(),
+        _ if before.spec().strategy().is_recreate() && !adds_old_pods(before, settings) => return None,
+        Kind::Deployment | Kind::StatefulSet | Kind::Rollout => format!(
+            "first run `kubectl scale {named} --replicas 0`, wait until they are gone, and give --replicas {}",
+            settings.replicas.map_or(replicas.max(2), u64::from)
+        ),
+        Kind::DaemonSet => format!("first run `kubectl delete {named} --cascade=foreground`"),
+        Kind::CronJob => "apply this while none of its Jobs runs".to_owned(),
+    })
+}
+
+fn prefix_refusal(before: &Workload, old: &KeyPrefix, new: &KeyPrefix, mut remedy: String) -> Refusal {
+    // Only a workload that is read from the cluster can show that it is scaled to 0.
+    if !(before.is_live() && before.has_replicas()) {
+        remedy.push_str(". Inject the original manifest for that, which --remove restores");
+    }
+    let keep = match old {
+        KeyPrefix::Given(prefix) if prefix.starts_with('<') => "keep --mode and --container".into(),
+        KeyPrefix::Given(prefix) => format!("give --options '--key-prefix {prefix}'"),
+        KeyPrefix::OfFile | KeyPrefix::Default => {
+            format!("give the candidate neither --key-prefix nor {KEY_PREFIX_VARIABLE}")
+        }
+    };
+    Refusal::KeyPrefixChanged { old: old.describe(), new: new.describe(), keep, remedy }
+}
