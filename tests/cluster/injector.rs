@@ -56,15 +56,16 @@ fn layer_with_redis() -> Vec<u8> {
     read(manifest[0]["Layers"][0].as_str().unwrap())
 }
 
-/// Removes what the release has outside of its namespaces, however the test ends.
-pub struct ClusterObjectsGuard;
+/// Removes what the release of this name has outside of its namespaces, however the test ends.
+pub struct ClusterObjectsGuard(pub &'static str);
 
 impl Drop for ClusterObjectsGuard {
     fn drop(&mut self) {
         let kinds = "mutatingwebhookconfigurations,validatingadmissionpolicybindings,validatingadmissionpolicies,\
                      clusterrolebindings,clusterroles";
-        let selector = "--selector=app.kubernetes.io/instance=leader,app.kubernetes.io/component=injector";
-        let _ = kubectl().args(["delete", kinds, selector]).output();
+        let selector =
+            format!("--selector=app.kubernetes.io/instance={},app.kubernetes.io/component=injector", self.0);
+        let _ = kubectl().args(["delete", kinds, &selector]).output();
     }
 }
 
@@ -73,7 +74,7 @@ impl Drop for ClusterObjectsGuard {
 fn webhook_guide_creates_singletons_in_two_namespaces() {
     let Some(local_cluster) = LocalCluster::or_skip("a registry for the nodes") else { return };
     let [release, billing, shop] = ["quorate", "billing", "shop"].map(TestNamespace::named);
-    let _cluster_objects = ClusterObjectsGuard;
+    let _cluster_objects = ClusterObjectsGuard("leader");
     let terminal = Terminal::new(&billing).at_page("kubernetes/webhook.md");
     let registry = PrivateRegistry::start(&local_cluster);
     let work_log = WorkLog::start(&billing);

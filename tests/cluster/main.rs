@@ -16,6 +16,7 @@ mod example_upgrades;
 mod faults;
 mod first_steps;
 mod injected;
+mod injected_guards;
 mod injector;
 mod installed;
 mod kubernetes;

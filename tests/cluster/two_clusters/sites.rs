@@ -67,7 +67,7 @@ impl Sites {
             terminal: Terminal::new(&billing[0]).at_page("kubernetes/two-clusters.md"),
             billing,
             releases,
-            _cluster_objects: ClusterObjectsGuard,
+            _cluster_objects: ClusterObjectsGuard("leader"),
             third_voter: None,
             network: Network::between(&east, &west.0),
             home: tempfile::tempdir().unwrap(),
