@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_host::kernel_files;
 use quorate_testkit::candidate::{Agent, Launch, Voters, children, count, eventually, has_lease, is_held};
 use quorate_testkit::not_tested;
 use quorate_testkit::process::{quorate, stdout_of};
@@ -160,7 +161,7 @@ impl ExecFixture {
             let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };
             let Ok(environment) = fs::read(entry.path().join("environ")) else { continue };
             let environment = String::from_utf8_lossy(&environment).into_owned() + "\0";
-            let line = fs::read_to_string(entry.path().join("cmdline")).unwrap_or_default();
+            let line = kernel_files::read_text(entry.path().join("cmdline")).unwrap_or_default();
             let is_ours = line.split('\0').next().is_some_and(|name| name.ends_with("quorate"));
             let process = Process { pid: Pid::from_raw(pid), line: line.replace('\0', " ") };
             if environment.contains(&tagged) && !is_ours && !process.is_dead() {
@@ -298,7 +299,7 @@ pub struct Process {
 impl Process {
     /// Whether the process is gone, or a zombie.
     pub fn is_dead(&self) -> bool {
-        let stat = fs::read_to_string(format!("/proc/{}/stat", self.pid)).unwrap_or_default();
+        let stat = kernel_files::read_text(format!("/proc/{}/stat", self.pid)).unwrap_or_default();
         stat.rsplit_once(") ").is_none_or(|(_, rest)| rest.starts_with(['Z', 'X']))
     }
 }

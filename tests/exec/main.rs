@@ -43,6 +43,7 @@ mod status_file;
 mod stops;
 mod stuck;
 mod trials;
+mod unreadable;
 mod variables;
 mod waits;
 mod work_state;

@@ -4,6 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
+use crate::kernel_files::{CONTROL_GROUP_MOUNTS, ControlGroup};
+
 /// The minimum number of quota periods in a sample, counting only periods in which the control group ran.
 /// Five periods usually take half a second.
 const MIN_PERIODS_PER_SAMPLE: u64 = 5;
@@ -34,23 +36,18 @@ impl Quota {
         if crate::simulated::current().is_some() {
             return None;
         }
-        Self::find(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").ok()?)
+        Self::find(Path::new(CONTROL_GROUP_MOUNTS), &ControlGroup::of_this_process().ok()?)
     }
 
-    /// `groups` has lines like `0::/pods/a` in version 2 of control groups, and `4:cpu,cpuacct:/pods/a` in
-    /// version 1.
-    fn find(mounts: &Path, groups: &str) -> Option<Self> {
-        groups.lines().find_map(|line| {
-            let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
-            let (mount, file) = match controllers {
+    fn find(mounts: &Path, groups: &[ControlGroup]) -> Option<Self> {
+        groups.iter().find_map(|group| {
+            let (mount, file) = match group.controllers.as_str() {
                 "" => (mounts.to_owned(), "cpu.max"),
-                _ if controllers.split(',').any(|name| name == "cpu") => {
-                    (mounts.join("cpu"), "cpu.cfs_quota_us")
-                }
+                _ if group.has_controller("cpu") => (mounts.join("cpu"), "cpu.cfs_quota_us"),
                 _ => return None,
             };
             // In a container, the process's group may be the mount point itself, regardless of its name.
-            let named = mount.join(group.trim_start_matches('/'));
+            let named = mount.join(&group.path);
             let folder = if named.exists() { named } else { mount };
             // Without a quota, the file starts with `max` or `-1`.
             let quota = fs::read_to_string(folder.join(file)).ok()?;
@@ -108,7 +105,8 @@ mod tests {
             let path = mounts.path().join(file);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, text).unwrap();
-            assert_eq!(Quota::find(mounts.path(), groups).is_some(), is_found, "{file}: {text}");
+            let groups = ControlGroup::parse_list(groups.as_bytes());
+            assert_eq!(Quota::find(mounts.path(), &groups).is_some(), is_found, "{file}: {text}");
         }
     }
 }

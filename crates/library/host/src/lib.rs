@@ -17,6 +17,7 @@ pub mod cpu;
 pub mod crypto;
 pub mod deadline_timer;
 pub mod files;
+pub mod kernel_files;
 pub mod memory;
 pub mod net;
 pub mod output;

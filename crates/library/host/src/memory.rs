@@ -3,18 +3,18 @@
 use std::fs;
 use std::path::Path;
 
+use crate::kernel_files::{CONTROL_GROUP_MOUNTS, ControlGroup};
+
 /// The lowest memory limit of this process's control group and its ancestors, in bytes. `None` if no limit
 /// can be read.
 #[must_use]
 pub fn limit() -> Option<u64> {
-    cgroup_memory_limit(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").ok()?)
+    cgroup_memory_limit(Path::new(CONTROL_GROUP_MOUNTS), &ControlGroup::of_this_process().ok()?)
 }
 
-/// `groups` has lines like `0::/pods/a` in version 2 of control groups, and `4:memory:/pods/a` in version 1.
-fn cgroup_memory_limit(mounts: &Path, groups: &str) -> Option<u64> {
-    let of_line = |line: &str| {
-        let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
-        let (mount, file) = match controllers {
+fn cgroup_memory_limit(mounts: &Path, groups: &[ControlGroup]) -> Option<u64> {
+    let of_group = |group: &ControlGroup| {
+        let (mount, file) = match group.controllers.as_str() {
             "" => (mounts.to_owned(), "memory.max"),
             "memory" => (mounts.join("memory"), "memory.limit_in_bytes"),
             _ => return None,
@@ -22,9 +22,9 @@ fn cgroup_memory_limit(mounts: &Path, groups: &str) -> Option<u64> {
         // In a container, the process's group may be the mount point itself, regardless of its name. Without
         // a limit the file contains `max`, which does not parse and is skipped.
         let read = |group: &Path| fs::read_to_string(mount.join(group).join(file)).ok()?.trim().parse().ok();
-        Path::new(group.trim_start_matches('/')).ancestors().filter_map(read).min()
+        group.path.ancestors().filter_map(read).min()
     };
-    groups.lines().filter_map(of_line).min()
+    groups.iter().filter_map(of_group).min()
 }
 
 #[cfg(test)]
@@ -41,11 +41,13 @@ mod tests {
             fs::create_dir_all(mounts.path().join(path).parent().unwrap()).unwrap();
             fs::write(mounts.path().join(path), text).unwrap();
         };
+        let limit =
+            |list: &str| cgroup_memory_limit(mounts.path(), &ControlGroup::parse_list(list.as_bytes()));
         write("pods/a/memory.max", "max\n");
-        assert_eq!(cgroup_memory_limit(mounts.path(), "0::/pods/a\n"), None);
+        assert_eq!(limit("0::/pods/a\n"), None);
         write("pods/memory.max", "4096\n");
-        assert_eq!(cgroup_memory_limit(mounts.path(), "0::/pods/a\n"), Some(4096));
+        assert_eq!(limit("0::/pods/a\n"), Some(4096));
         write("memory/memory.limit_in_bytes", "8192\n");
-        assert_eq!(cgroup_memory_limit(mounts.path(), "5:cpu:/\n4:memory:/docker/b\n0::/\n"), Some(8192));
+        assert_eq!(limit("5:cpu:/\n4:memory:/docker/b\n0::/\n"), Some(8192));
     }
 }

@@ -1,11 +1,11 @@
 //! Chooses whether the command runs in a PID namespace of its own.
 
-use std::fs;
 use std::io;
 use std::process::Stdio;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use quorate_host::kernel_files;
 
 use crate::guardian::{self, CommandSpec, Isolation, namespace_command};
 use crate::processes;
@@ -87,10 +87,11 @@ fn can_make_namespace() -> bool {
 }
 
 /// Whether parts of `/proc` are covered by other mounts, as container engines do. A new `/proc` would show
-/// them.
+/// them. True if the mounts cannot be read.
 fn is_proc_masked() -> bool {
-    let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    mounts.lines().any(mount_masks_proc)
+    kernel_files::read_text("/proc/self/mountinfo")
+        .ok()
+        .is_none_or(|mounts| mounts.lines().any(mount_masks_proc))
 }
 
 /// File systems that are normally mounted below `/proc`, and hide nothing.

@@ -7,23 +7,23 @@
 //! This module cannot reach processes that a container engine, `at` or systemd starts on behalf of a
 //! descendant.
 
+mod status;
 mod tree;
 
 use std::io;
 
 use nix::errno::Errno;
 use nix::sys::prctl;
-use nix::sys::signal::Signal;
+use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::Pid;
+use quorate_host::kernel_files;
 use rustix::process::{Resource, Rlimit, getpriority_process, getrlimit, setpriority_process, setrlimit};
 
+pub(crate) use self::status::{are_all_in_own_tree, own_pid_in_proc, parent_pid_in_proc};
+pub use self::tree::can_kill_descendants;
 pub(crate) use self::tree::{
-    Descendant, are_all_in_own_tree, find_descendants, has_descendant_in_session, renice_descendants,
-    signal_each,
-};
-pub use self::tree::{
-    SignalOutcome, can_kill_descendants, descendants, own_pid_in_proc, parent_pid_in_proc, signal_descendants,
+    Descendant, Descendants, SignalOutcome, renice_descendants, signal_descendants, signal_each,
 };
 
 /// The name that `ps` shows for the supervising parent process (the guardian).
@@ -35,6 +35,8 @@ const SIGNAL_EXIT_CODE_BASE: i32 = 128;
 const HIGH_PRIORITY_NICE: i32 = -15;
 /// The exit status of a process that was killed by a real-time signal, which has no name.
 const REALTIME_SIGNAL_EXIT: ProcessExit = ProcessExit { code: 255, signal: None };
+/// The flags with which `waitid` neither waits nor reaps.
+const PEEK: WaitPidFlag = WaitPidFlag::WEXITED.union(WaitPidFlag::WNOHANG).union(WaitPidFlag::WNOWAIT);
 
 /// How a process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -136,9 +138,19 @@ pub fn reap_all() -> bool {
     }
 }
 
+/// Whether the kernel knows no process with this PID. A process that may not be signalled is not gone.
+pub(crate) fn is_gone(pid: Pid) -> bool {
+    kill(pid, None) == Err(Errno::ESRCH)
+}
+
+/// Whether this process has an unreaped child.
+fn has_child() -> bool {
+    waitid(Id::All, PEEK) != Err(Errno::ECHILD)
+}
+
 /// Whether an unreaped child is in this process group. If so, the group's ID cannot have been reused.
 pub(crate) fn has_child_in_group(group: Pid) -> bool {
-    waitid(Id::PGid(group), WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT).is_ok()
+    waitid(Id::PGid(group), PEEK).is_ok()
 }
 
 /// Raises the priority of the calling thread if the system allows it, because a late thread could let two
@@ -176,7 +188,7 @@ pub fn read_own_status_mask(field: &str) -> u64 {
 }
 
 fn read_status_mask(process: &str, field: &str) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
+    let status = kernel_files::read_text(format!("/proc/{process}/status")).unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'));
     line.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).unwrap_or(0)
 }

@@ -1,7 +1,6 @@
 //! Logs what happens to the command on this host if Quorate is frozen, stopped or killed.
 
-use std::fs;
-
+use quorate_host::kernel_files::ControlGroup;
 use quorate_work_contract::Watchdog;
 
 use crate::guardian::{DeadlineSender, Isolation};
@@ -10,7 +9,7 @@ use crate::processes;
 /// Logs which of the protections of docs/reference/exec.md hold here. The debug level adds what happens to
 /// the command in each kind of failure.
 pub fn log(election: &str, kind: Watchdog, isolation: Isolation, deadline_sender: &DeadlineSender) {
-    let has_proc = processes::descendants().is_ok();
+    let has_proc = processes::own_pid_in_proc().is_ok();
     let freezer = cgroup_freezer_version();
     let elector_frozen = match (kind, freezer, deadline_sender.is_connected()) {
         (Watchdog::Exit | Watchdog::None, ..) => "not killed: watchdog is not kill",
@@ -67,11 +66,9 @@ fn outcome_if_killed(isolation: Isolation) -> &'static str {
 /// The version of the cgroup freezer for this process. With v1, a frozen process that was killed ends only at
 /// the thaw.
 fn cgroup_freezer_version() -> &'static str {
-    let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let has_v1 = groups.lines().any(|line| line.split(':').nth(1).is_some_and(|names| names == "freezer"));
-    match (groups.is_empty(), has_v1) {
-        (true, _) => "unknown",
-        (false, true) => "v1",
-        (false, false) => "v2",
+    match ControlGroup::of_this_process() {
+        Ok(groups) if groups.iter().any(|group| group.has_controller("freezer")) => "v1",
+        Ok(groups) if !groups.is_empty() => "v2",
+        _ => "unknown",
     }
 }

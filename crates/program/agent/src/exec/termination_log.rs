@@ -4,12 +4,13 @@
 //! The kubelet mounts that file into every container, so no manifest has to name it. Quorate never creates
 //! the file, and appends to whatever the work has written.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::OFlag;
+use quorate_host::kernel_files;
 use quorate_steering::Directory;
 
 /// The default of `terminationMessagePath`.
@@ -34,7 +35,7 @@ pub(super) fn write_revision_failure(directory: &Directory, given: Option<&Path>
 }
 
 fn container_path() -> PathBuf {
-    let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
+    let mounts = kernel_files::read_text("/proc/self/mountinfo").unwrap_or_default();
     mounts.lines().find_map(mount_point).unwrap_or(DEFAULT_PATH).into()
 }
 

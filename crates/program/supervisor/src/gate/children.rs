@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use futures_util::future::OptionFuture;
 use nix::errno::Errno;
-use nix::sys::signal::{kill, killpg};
+use nix::sys::signal::killpg;
 use nix::unistd::Pid;
 use quorate_lifeline::Lifeline;
 use tokio::io::AsyncReadExt;
@@ -107,7 +107,7 @@ impl Children {
             match processes::reap() {
                 Reaped::Exited(pid, ended) => self.notify(ended, |exit_waiters| exit_waiters == pid),
                 Reaped::UnknownPid(ended) => {
-                    self.notify(ended, |exit_waiters| kill(exit_waiters, None).is_err());
+                    self.notify(ended, processes::is_gone);
                 }
                 Reaped::StillRunning => return true,
                 Reaped::NoChildren => return false,

@@ -43,11 +43,16 @@ const KILL_RETRY_INTERVAL_MS: u16 = 5;
 const FAST_KILL_ROUNDS: u32 = 200;
 /// The time between two rounds of killing descendants after the first [`FAST_KILL_ROUNDS`].
 const SLOW_KILL_RETRY_INTERVAL_MS: u16 = 100;
+/// How many rounds in a row may miss a descendant that `/proc` does not show. They take 0.1 s, in which killed
+/// processes exit, and leave most of the default fence margin to whatever ends the container or the service.
+const MAX_BLIND_KILL_ROUNDS: u32 = 20;
 
 pub(super) struct Supervisor {
     signals: SignalFd,
     parent: Pid,
     kill_rounds: Cell<u32>,
+    /// How many rounds in a row may have missed a descendant.
+    blind_rounds: Cell<u32>,
     last_resort: UnkillableProcessAction,
 }
 
@@ -70,6 +75,7 @@ impl Supervisor {
             signals,
             parent: getppid(),
             kill_rounds: Cell::default(),
+            blind_rounds: Cell::default(),
             last_resort: UnkillableProcessAction::Exit(LEASE_LOST_EXIT_CODE),
         })
     }
@@ -100,7 +106,7 @@ impl Supervisor {
             let has_expired = deadline.as_mut().is_some_and(|deadline| deadline.has_expired());
             match processes::reap() {
                 Reaped::Exited(pid, ended) if pid == child => return ended,
-                Reaped::UnknownPid(ended) if kill(child, None).is_err() => return ended,
+                Reaped::UnknownPid(ended) if processes::is_gone(child) => return ended,
                 Reaped::Exited(..) | Reaped::UnknownPid(_) => {}
                 // Impossible: the child is reaped only here.
                 Reaped::NoChildren => return ProcessExit::unknown(),
@@ -134,11 +140,14 @@ impl Supervisor {
     }
 
     /// Kills every descendant that can be found, and waits for a moment. Terminates `exec` if permission to
-    /// kill a descendant is denied.
+    /// kill a descendant is denied, or if descendants remain that cannot be found.
     fn kill_descendants_once(&self) {
         kill_own_namespace();
-        let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
-        if !killed.unkillable.is_empty() {
+        let killed = processes::signal_descendants(Signal::SIGKILL);
+        let blind_rounds =
+            if killed.may_have_missed_some { self.blind_rounds.get().saturating_add(1) } else { 0 };
+        self.blind_rounds.set(blind_rounds);
+        if !killed.unkillable.is_empty() || blind_rounds > MAX_BLIND_KILL_ROUNDS {
             self.last_resort.apply(&killed.unkillable);
         }
         let rounds = self.kill_rounds.replace(self.kill_rounds.get().saturating_add(1));

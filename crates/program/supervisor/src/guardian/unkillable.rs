@@ -1,4 +1,5 @@
-//! Exits `exec` if it has no permission to kill its work, because the work has switched to another user.
+//! Exits `exec` if it has no permission to kill its work, because the work has switched to another user, or if
+//! `/proc` does not show the work.
 //!
 //! Waiting would never end such work, and exiting usually does. The kernel kills a PID namespace together
 //! with its process 1. A container runtime or systemd kills the remaining processes of a container or a
@@ -22,6 +23,9 @@ pub(crate) const LEASE_LOST_EXIT_CODE: u8 = 75;
 pub(crate) const KILL_PERMISSION_REMEDY: &str = "run exec as root with the capability KILL (in a pod: securityContext.capabilities.add), and \
     change the user inside the command; write `sudo quorate exec`, not `quorate exec -- sudo`";
 
+/// The advice that is logged when `exec` cannot find all processes of its work.
+pub(crate) const HIDDEN_PROCESS_REMEDY: &str = "let exec read all of its descendants in /proc: mount the /proc of its own PID namespace, without hidepid";
+
 /// How a guardian (a supervising parent process) terminates `exec` when it has no permission to kill the
 /// work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,11 +39,20 @@ pub(super) enum UnkillableProcessAction {
 }
 
 impl UnkillableProcessAction {
-    /// Terminates `exec`. `processes` lists the processes that the guardian has no permission to kill.
+    /// Terminates `exec`. `processes` lists the processes that the guardian has no permission to kill, and is
+    /// empty if it cannot find them.
     pub(super) fn apply(self, processes: &[Pid]) {
         match self {
             Self::Exit(code) => {
-                if can_log_without_waiting() {
+                let can_log = can_log_without_waiting();
+                if can_log && processes.is_empty() {
+                    tracing::error!(
+                        target: LOG_TARGET,
+                        remedy = HIDDEN_PROCESS_REMEDY,
+                        "processes of the command cannot be found: exiting, which ends them in a container or a system \
+                        service with KillMode=mixed. Anywhere else, kill them now"
+                    );
+                } else if can_log {
                     tracing::error!(
                         target: LOG_TARGET,
                         processes = processes.len(),

@@ -1,45 +1,45 @@
 //! Finds and signals the descendants of this process, through `/proc`.
 //!
-//! If `/proc` belongs to another PID namespace, its PIDs are translated (`NSpid`).
+//! Promise: a search skips a descendant only if it is gone, or else says that it is incomplete. No process is
+//! signalled unless both its descent and its PID are known. If `/proc` belongs to another PID namespace, its
+//! PIDs are translated (`NSpid`).
 
 use std::collections::BTreeSet;
-use std::io;
+use std::path::Path;
+use std::{fs, io};
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_host::kernel_files;
 use rustix::process::{getpriority_process, setpriority_process};
 
-/// The names of shells, which put a trap off until their foreground command has ended.
-const SHELLS: [&str; 7] = ["sh", "ash", "bash", "dash", "ksh", "mksh", "zsh"];
-/// The names of init programs and wrappers that only wait for their child, and so use no CPU time.
-const IDLE_WRAPPER_PROGRAMS: [&str; 6] = ["tini", "dumb-init", "docker-init", "catatonit", "sudo", "timeout"];
+use super::status::{ProcStatus, SHELLS};
 
 /// The processes to which a signal was sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SignalOutcome {
-    /// The number of all descendants.
-    pub found: usize,
+pub(crate) struct SignalOutcome {
+    /// The number of all descendants that were found.
+    pub(crate) found: usize,
     /// The number of descendants that run as another user and may not be signalled.
-    pub refused: usize,
+    pub(crate) refused: usize,
     /// The descendants that may not be signalled, and would not die with the command's PID namespace either.
-    pub unkillable: Vec<Pid>,
+    pub(crate) unkillable: Vec<Pid>,
+    /// Whether there may be further descendants, which `/proc` does not show.
+    pub(crate) may_have_missed_some: bool,
 }
 
-/// Sends a signal to every descendant that `/proc` shows. `None` only tests the permission.
-///
-/// # Errors
-///
-/// If `/proc` cannot be read.
-pub fn signal_descendants(signal: impl Into<Option<Signal>>) -> io::Result<SignalOutcome> {
-    Ok(signal_each(&find_descendants()?, signal.into()))
+/// Sends a signal to every descendant that can be found. `None` only tests the permission.
+pub(crate) fn signal_descendants(signal: impl Into<Option<Signal>>) -> SignalOutcome {
+    let Descendants { found, is_complete } = Descendants::find();
+    SignalOutcome { may_have_missed_some: !is_complete, ..signal_each(&found, signal.into()) }
 }
 
 pub(crate) fn signal_each(found: &[Descendant], signal: Option<Signal>) -> SignalOutcome {
     let mut signalled = SignalOutcome { found: found.len(), ..SignalOutcome::default() };
     for descendant in found {
-        // Other errors mean that the process has exited, which `reap` reports.
-        if kill(descendant.pid, signal) == Err(Errno::EPERM) && !descendant.has_exited {
+        // `ESRCH` means that the process has exited, which `reap` reports.
+        if kill(descendant.pid, signal).is_err_and(|error| error != Errno::ESRCH) && !descendant.has_exited {
             signalled.refused += 1;
             signalled.unkillable.extend((!descendant.dies_with_namespace).then_some(descendant.pid));
         }
@@ -50,32 +50,15 @@ pub(crate) fn signal_each(found: &[Descendant], signal: Option<Signal>) -> Signa
 /// Whether every descendant can be found, and may be killed.
 #[must_use]
 pub fn can_kill_descendants() -> bool {
-    signal_descendants(None).is_ok_and(|tested| tested.unkillable.is_empty())
-}
-
-/// All descendants of this process, with their PIDs in its PID namespace. Includes zombies, because other
-/// threads of a zombie may still run.
-///
-/// # Errors
-///
-/// If `/proc` cannot be read.
-pub fn descendants() -> io::Result<Vec<Pid>> {
-    Ok(find_descendants()?.iter().map(|descendant| descendant.pid).collect())
-}
-
-/// Whether a descendant at `min_depth` or below runs, and is no daemon. True if `/proc` cannot be read.
-pub(crate) fn has_descendant_in_session(min_depth: usize) -> bool {
-    let counts = |one: &Descendant| one.tree_depth >= min_depth && !one.has_exited && !one.is_daemon;
-    find_descendants().ok().is_none_or(|found| found.iter().any(counts))
+    let tested = signal_descendants(None);
+    tested.unkillable.is_empty() && !tested.may_have_missed_some
 }
 
 /// Raises the nice value of the descendants' threads to at least `nice`, as far as that is permitted. Skips
-/// descendants above the depth `min_depth`; children have depth 1.
+/// descendants above the depth `min_depth`; children have depth 1. `/proc` must belong to this PID namespace.
 pub(crate) fn renice_descendants(min_depth: usize, nice: i32) {
-    let found = find_descendants().unwrap_or_default();
-    for descendant in found.iter().filter(|descendant| descendant.tree_depth >= min_depth) {
-        let threads =
-            std::fs::read_dir(format!("/proc/{}/task", descendant.pid)).into_iter().flatten().flatten();
+    for descendant in Descendants::find().running_from(min_depth) {
+        let threads = fs::read_dir(format!("/proc/{}/task", descendant.pid)).into_iter().flatten().flatten();
         for thread in threads
             .filter_map(|entry| rustix::process::Pid::from_raw(entry.file_name().to_str()?.parse().ok()?))
         {
@@ -86,39 +69,9 @@ pub(crate) fn renice_descendants(min_depth: usize, nice: i32) {
     }
 }
 
-/// Whether each of these processes descends from the outermost `quorate` supervisor, or is an ancestor of
-/// this process that only waits, such as a shell. False if `/proc` belongs to another PID namespace.
-pub(crate) fn are_all_in_own_tree(processes: &[i32]) -> bool {
-    let row = |pid: i32| ProcStatus::read(&pid.to_string()).ok().flatten();
-    let lineage = |pid: i32| std::iter::successors(row(pid), move |child| row(child.parent));
-    let own = Pid::this().as_raw();
-    if own_pid_in_proc().ok() != Some(own) {
-        return false;
-    }
-
-    let ancestors: Vec<ProcStatus> = lineage(own).collect();
-    let root = ancestors
-        .iter()
-        .rfind(|row| row.name.as_bytes() == super::GUARDIAN_NAME.to_bytes())
-        .map_or(own, |row| row.pid);
-
-    // Parents usually precede their children, so most processes cost one read.
-    let mut family = BTreeSet::from([root]);
-    processes.iter().all(|&pid| {
-        if ancestors.iter().any(|row| row.pid == pid && row.is_idle_parent()) {
-            return true;
-        }
-        let Some(process) = row(pid) else { return true };
-        let is_related = pid == root
-            || family.contains(&process.parent)
-            || lineage(process.parent).any(|ancestor| family.contains(&ancestor.pid));
-        family.extend(is_related.then_some(pid));
-        is_related
-    })
-}
-
 #[derive(Clone, Copy)]
 pub(crate) struct Descendant {
+    /// The PID in the namespace of this process.
     pub(crate) pid: Pid,
     /// The depth below this process, whose children have 1.
     pub(crate) tree_depth: usize,
@@ -128,8 +81,8 @@ pub(crate) struct Descendant {
     /// Whether the process is in a nested PID namespace and is not PID 1 there, so that it dies with that PID
     /// 1.
     dies_with_namespace: bool,
-    /// Whether the process has left the session of this process.
-    is_daemon: bool,
+    /// Whether the process is known to have left the session of this process.
+    pub(crate) is_daemon: bool,
 }
 
 impl Descendant {
@@ -140,135 +93,125 @@ impl Descendant {
     /// Whether the process is a shell, by the first word of its command line. The process's name may be that
     /// of a script, and its executable may be `busybox`.
     pub(crate) fn is_shell(&self) -> bool {
-        let line = std::fs::read(format!("/proc/{}/cmdline", self.pid_in_proc)).unwrap_or_default();
-        let line = String::from_utf8_lossy(&line);
+        let line = kernel_files::read_text(format!("/proc/{}/cmdline", self.pid_in_proc)).unwrap_or_default();
         let name = line.split('\0').next().and_then(|program| program.rsplit('/').next());
         // The name of a login shell begins with a dash.
         name.is_some_and(|name| SHELLS.contains(&name.trim_start_matches('-')))
     }
 }
 
-/// Lists the descendants of this process, parents before their children.
-pub(crate) fn find_descendants() -> io::Result<Vec<Descendant>> {
-    let own = ProcStatus::read("self")?.ok_or(io::ErrorKind::NotFound)?;
-    let depth = own.namespace_pids.len();
-    let found = match walk_children_files(own.pid) {
-        // Some kernels are built without `/proc/PID/task/TID/children`.
-        Err(error) if error.kind() == io::ErrorKind::NotFound => scan_all_processes(own.pid)?,
-        found => found?,
-    };
-    let describe = |(pid, tree_depth): (i32, usize)| {
-        let row = ProcStatus::read(&pid.to_string()).ok()??;
-        Some(Descendant {
-            tree_depth,
-            pid_in_proc: row.pid,
-            parent_pid_in_proc: row.parent,
-            pid: Pid::from_raw(*row.namespace_pids.get(depth - 1)?),
-            has_exited: row.has_exited,
-            dies_with_namespace: row.namespace_pids.get(depth).is_some_and(|&number| number != 1),
-            is_daemon: row.session != own.session,
-        })
-    };
-    Ok(found.into_iter().filter_map(describe).collect())
+/// The result of one search. A process that is forked or orphaned meanwhile is found by the next search.
+pub(crate) struct Descendants {
+    /// Parents precede their children. Includes zombies, because other threads of a zombie may still run.
+    pub(crate) found: Vec<Descendant>,
+    /// False if `/proc` hides a descendant, or cannot be read.
+    pub(crate) is_complete: bool,
 }
 
-/// Lists each descendant with its tree depth. Reads the `children` files, so the cost does not depend on the
-/// number of unrelated processes.
-fn walk_children_files(own: i32) -> io::Result<Vec<(i32, usize)>> {
-    let mut found: Vec<_> = children_of(own)?.into_iter().map(|child| (child, 1)).collect();
-    let mut next = 0;
-    while let Some(&(pid, tree_depth)) = found.get(next) {
-        // The descendant may have exited meanwhile. This process then adopts its children, and the next
-        // search finds them.
-        found.extend(children_of(pid).unwrap_or_default().into_iter().map(|child| (child, tree_depth + 1)));
-        next += 1;
+impl Descendants {
+    pub(crate) fn find() -> Self {
+        let Ok(own) = ProcStatus::read("self") else { return Self { found: Vec::new(), is_complete: false } };
+        // Some kernels are built without the files that list a thread's children.
+        if Path::new("/proc/thread-self/children").exists() {
+            return Self::walk(&own, children_of);
+        }
+        let Ok(all) = scan_all_processes() else { return Self { found: Vec::new(), is_complete: false } };
+        let mut descendants = Self::walk(&own, |pid| {
+            Ok(all.iter().filter(|row| row.parent == pid).map(|row| row.pid).collect())
+        });
+        // The scan cannot see a hidden child, but the kernel knows of it.
+        descendants.is_complete &= !descendants.found.is_empty() || !super::has_child();
+        descendants
     }
-    Ok(found)
+
+    /// The descendants at `min_depth` or below that have not exited.
+    pub(crate) fn running_from(&self, min_depth: usize) -> impl Iterator<Item = &Descendant> {
+        self.found.iter().filter(move |one| one.tree_depth >= min_depth && !one.has_exited)
+    }
+
+    fn walk(own: &ProcStatus, children_of: impl Fn(i32) -> io::Result<Vec<i32>>) -> Self {
+        let level = own.namespace_pids.len() - 1;
+        let mut found: Vec<Descendant> = Vec::new();
+        let mut is_complete = true;
+        let mut family = BTreeSet::from([own.pid]);
+
+        let mut next = 0;
+        let mut current = Some((own.pid, 1, false));
+        while let Some((parent, tree_depth, dies_with_namespace)) = current {
+            let children = children_of(parent);
+            is_complete &= children.is_ok();
+            for pid in children.unwrap_or_default() {
+                let listed = Descendant {
+                    pid: Pid::from_raw(pid),
+                    tree_depth,
+                    pid_in_proc: pid,
+                    parent_pid_in_proc: parent,
+                    has_exited: false,
+                    dies_with_namespace,
+                    is_daemon: false,
+                };
+                let status = ProcStatus::read(pid).ok();
+                let descendant = match status.and_then(|row| Some((*row.namespace_pids.get(level)?, row))) {
+                    // If its parent is a stranger, the descendant is gone, and its PID has been reused.
+                    Some((own_level_pid, row)) => family.contains(&row.parent).then(|| Descendant {
+                        pid: Pid::from_raw(own_level_pid),
+                        parent_pid_in_proc: row.parent,
+                        has_exited: row.has_exited,
+                        dies_with_namespace: row.namespace_pids.get(level + 1).is_some_and(|&pid| pid != 1),
+                        is_daemon: row.session != own.session,
+                        ..listed
+                    }),
+                    None if level == 0 && super::is_gone(listed.pid) => None,
+                    None => {
+                        // The process is hidden, and not gone, if its parent still lists it. Its own children
+                        // are then unknown, and so is its PID if `/proc` belongs to another namespace.
+                        let is_listed = children_of(parent).map(|children| children.contains(&pid)).ok();
+                        is_complete &= is_listed == Some(false);
+                        (is_listed == Some(true) && level == 0).then_some(listed)
+                    }
+                };
+                found.extend(descendant.filter(|_| family.insert(pid)));
+            }
+            current =
+                found.get(next).map(|one| (one.pid_in_proc, one.tree_depth + 1, one.dies_with_namespace));
+            next += 1;
+        }
+        Self { found, is_complete }
+    }
 }
 
+/// The children of all threads of a process. The cost does not depend on the number of unrelated processes.
 fn children_of(pid: i32) -> io::Result<Vec<i32>> {
     let mut children = Vec::new();
-    for task in std::fs::read_dir(format!("/proc/{pid}/task"))? {
-        let list = std::fs::read_to_string(task?.path().join("children"))?;
-        children.extend(list.split_whitespace().filter_map(|pid| pid.parse::<i32>().ok()));
+    for task in unless_gone(fs::read_dir(format!("/proc/{pid}/task")))?.into_iter().flatten() {
+        // A thread may end at any time, which must not hide the children of the other threads.
+        let list = unless_gone(task.and_then(|task| kernel_files::read_text(task.path().join("children"))))?;
+        children
+            .extend(list.unwrap_or_default().split_whitespace().filter_map(|pid| pid.parse::<i32>().ok()));
     }
     Ok(children)
 }
 
-fn scan_all_processes(own: i32) -> io::Result<Vec<(i32, usize)>> {
+/// `None` if the process or thread whose file was read no longer exists.
+fn unless_gone<T>(read: io::Result<T>) -> io::Result<Option<T>> {
+    match read {
+        Err(error)
+            if matches!(Errno::from_raw(error.raw_os_error().unwrap_or(0)), Errno::ENOENT | Errno::ESRCH) =>
+        {
+            Ok(None)
+        }
+        read => read.map(Some),
+    }
+}
+
+/// All processes whose status can be read. The descent of any other process is unknown.
+fn scan_all_processes() -> io::Result<Vec<ProcStatus>> {
     let mut rows = Vec::new();
-    for entry in std::fs::read_dir("/proc")? {
-        let name = entry?.file_name();
-        let Some(name) = name.to_str().filter(|name| name.bytes().all(|byte| byte.is_ascii_digit())) else {
-            continue;
-        };
-        // A process that is gone or hidden is not a descendant.
-        rows.extend(ProcStatus::read(name).ok().flatten());
+    for entry in fs::read_dir("/proc")? {
+        let pid = entry?.file_name().to_str().and_then(|name| name.parse::<i32>().ok());
+        rows.extend(pid.and_then(|pid| ProcStatus::read(pid).ok()));
     }
-    let mut found = vec![(own, 0)];
-    let mut next = 0;
-    while let Some(&(parent, tree_depth)) = found.get(next) {
-        found.extend(rows.iter().filter(|row| row.parent == parent).map(|row| (row.pid, tree_depth + 1)));
-        next += 1;
-    }
-    Ok(found.split_off(1))
-}
-
-/// A process as `/proc` shows it. A process that is being reaped shows PID 0, and is skipped, because
-/// `kill(0)` would signal the caller's process group.
-struct ProcStatus {
-    /// The PIDs of the process and its parent, in the PID namespace of `/proc`.
-    pid: i32,
-    parent: i32,
-    session: Option<i32>,
-    /// The process's PID in each namespace (`NSpid`), from the namespace of `/proc` to the innermost.
-    namespace_pids: Vec<i32>,
-    /// Whether the process is a zombie whose threads have all exited.
-    has_exited: bool,
-    name: String,
-}
-
-impl ProcStatus {
-    fn read(name: &str) -> io::Result<Option<Self>> {
-        Ok(Self::parse(&std::fs::read_to_string(format!("/proc/{name}/status"))?))
-    }
-
-    fn is_idle_parent(&self) -> bool {
-        SHELLS.iter().chain(&IDLE_WRAPPER_PROGRAMS).any(|name| *name == self.name)
-    }
-
-    fn parse(status: &str) -> Option<Self> {
-        let field = |name: &str| status.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
-        let number = |text: &str| text.trim().parse::<i32>().ok();
-        let parse_pid = |text: &str| number(text).filter(|&number| number > 0);
-        Some(Self {
-            pid: parse_pid(field("Pid")?)?,
-            name: field("Name").unwrap_or_default().trim().to_owned(),
-            parent: number(field("PPid")?)?,
-            session: field("NSsid").and_then(|ids| number(ids.split_whitespace().next()?)),
-            namespace_pids: field("NSpid")?.split_whitespace().map(parse_pid).collect::<Option<_>>()?,
-            has_exited: field("State").is_some_and(|state| state.trim_start().starts_with(['Z', 'X']))
-                && field("Threads").and_then(number).is_some_and(|threads| threads <= 1),
-        })
-    }
-}
-
-/// The PID of this process's parent in `/proc`, which may belong to another PID namespace.
-///
-/// # Errors
-///
-/// If `/proc` cannot be read.
-pub fn parent_pid_in_proc() -> io::Result<i32> {
-    ProcStatus::read("self")?.map(|row| row.parent).ok_or_else(|| io::ErrorKind::InvalidData.into())
-}
-
-/// The PID of this process in `/proc`.
-///
-/// # Errors
-///
-/// If `/proc` cannot be read.
-pub fn own_pid_in_proc() -> io::Result<i32> {
-    ProcStatus::read("self")?.map(|row| row.pid).ok_or_else(|| io::ErrorKind::InvalidData.into())
+    Ok(rows)
 }
 
 #[cfg(test)]
@@ -280,29 +223,8 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn proc_status_parses_namespace_pids() {
-        let row = ProcStatus::parse("Name:\tx\nPid:\t70\nPPid:\t7\nNSpid:\t70\t12\t1\n").unwrap();
-        assert_eq!((row.pid, row.parent, row.namespace_pids), (70, 7, vec![70, 12, 1]));
-        assert!(ProcStatus::parse("Name:\tx\n").is_none());
-    }
-
-    #[test]
-    fn zombie_with_running_threads_has_not_exited() {
-        let has_exited = |state, threads| {
-            let status = format!("State:\t{state}\nPid:\t70\nPPid:\t7\nNSpid:\t70\nThreads:\t{threads}\n");
-            ProcStatus::parse(&status).unwrap().has_exited
-        };
-        assert!(has_exited("Z (zombie)", 1));
-        assert!(!has_exited("Z (zombie)", 2) && !has_exited("S (sleeping)", 1));
-    }
-
-    /// `kill(0, …)` signals the caller's whole process group.
-    #[test]
-    fn proc_status_with_pid_zero_is_skipped() {
-        assert!(ProcStatus::parse("State:\tX (dead)\nPid:\t70\nPPid:\t0\nNSpid:\t0\n").is_none());
-        assert!(ProcStatus::parse("State:\tX (dead)\nPid:\t0\nPPid:\t0\nNSpid:\t70\n").is_none());
-        assert!(ProcStatus::parse("Pid:\t70\nPPid:\t7\nNSpid:\t70\t0\n").is_none());
+    fn descendants() -> Vec<Pid> {
+        Descendants::find().found.iter().map(|descendant| descendant.pid).collect()
     }
 
     #[test]
@@ -310,13 +232,9 @@ mod tests {
         let mut shell = std::process::Command::new("sh").args(["-c", "sleep 60 & wait"]).spawn().unwrap();
         let child = Pid::from_raw(i32::try_from(shell.id()).unwrap());
         let children = |pid: Pid| {
-            let rows = descendants().unwrap().into_iter();
+            let rows = descendants().into_iter();
             rows.filter(|&found| {
-                found != pid
-                    && ProcStatus::read(&found.to_string())
-                        .ok()
-                        .flatten()
-                        .is_some_and(|row| row.parent == pid.as_raw())
+                found != pid && ProcStatus::read(found).is_ok_and(|row| row.parent == pid.as_raw())
             })
             .collect::<Vec<_>>()
         };
@@ -324,7 +242,7 @@ mod tests {
         while children(child).is_empty() {
             std::thread::yield_now();
         }
-        let found = descendants().unwrap();
+        let found = descendants();
         assert!(
             found.contains(&child) && !found.contains(&Pid::from_raw(1)) && !found.contains(&Pid::this())
         );
@@ -358,7 +276,7 @@ mod tests {
     fn concurrent_reaping_never_yields_pid_zero() {
         let _busy = [ForkLoop::start(), ForkLoop::start()];
         for _ in 0..4_000 {
-            assert!(descendants().unwrap().iter().all(|pid| pid.as_raw() > 0));
+            assert!(descendants().iter().all(|pid| pid.as_raw() > 0));
         }
     }
 }

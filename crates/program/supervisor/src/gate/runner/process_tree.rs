@@ -16,7 +16,8 @@ use super::stop_order::{StopSignalSequencer, UNLIMITED_DEPTH};
 use crate::gate::CLOSE_GRACE_PERIOD;
 use crate::gate::children::Child;
 use crate::gate::signal_forwarding::may_stop_command;
-use crate::processes::{self, ProcessExit, SignalOutcome};
+use crate::guardian::unkillable::HIDDEN_PROCESS_REMEDY;
+use crate::processes::{self, Descendants, ProcessExit, SignalOutcome};
 
 /// The reason that is logged when leftover processes are stopped after their timeout.
 pub(super) const CHILDREN_TIMEOUT_REASON: &str = "children_timeout";
@@ -203,7 +204,11 @@ impl ProcessTree {
         self.is_job_incomplete = plan.rules.is_job
             && !plan.is_process_one
             && self.exit_status.is_some_and(|ended| ended.code == 0)
-            && processes::has_descendant_in_session(plan.isolation.command_tree_depth());
+            && {
+                let left = Descendants::find();
+                !left.is_complete
+                    || left.running_from(plan.isolation.command_tree_depth()).any(|one| !one.is_daemon)
+            };
     }
 
     /// Records that the command's leftover processes have to stop now, and logs a warning.
@@ -253,8 +258,8 @@ impl ProcessTree {
         let max_depth =
             if self.has_signalled_all { UNLIMITED_DEPTH } else { plan.isolation.command_tree_depth() };
 
-        // If `/proc` cannot be read, the leftover processes get no stop signal, and are killed later.
-        let found = processes::find_descendants().unwrap_or_default();
+        // Processes that cannot be found get no stop signal, and are killed later.
+        let found = Descendants::find().found;
         let due = self.stop_order.take_processes_to_signal(&found, max_depth, kill_deadline.kill_at, now);
         self.signal_permission.log_refused(processes::signal_each(&due, Some(stop_signal)).refused);
         // A suspended process cannot handle the stop signal.
@@ -290,8 +295,7 @@ impl ProcessTree {
             let _ = killpg(self.pid, Signal::SIGKILL);
         }
 
-        // If /proc cannot be read, only the group is killed.
-        let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
+        let killed = processes::signal_descendants(Signal::SIGKILL);
         self.signal_permission.log_refused(killed.refused);
         if self.killed_at.is_none() {
             self.was_kill_denied = killed.found > 0 && killed.unkillable.len() == killed.found;
@@ -312,6 +316,7 @@ impl ProcessTree {
                 target: LOG_TARGET,
                 term = self.term,
                 processes = killed.found,
+                remedy = killed.may_have_missed_some.then_some(HIDDEN_PROCESS_REMEDY),
                 "killed processes have not exited yet; the lease is not released until they do"
             );
         }

@@ -38,7 +38,7 @@ impl SignalPermissionMonitor {
         if self.next_check.take_if(|next| !now.is_before(*next)).is_none() || !may_lack_permission() {
             return;
         }
-        self.log_refused(processes::signal_descendants(None).unwrap_or_default().refused);
+        self.log_refused(processes::signal_descendants(None).refused);
         let interval = now.observer_elapsed(self.started_at).clamp(MIN_CHECK_INTERVAL, MAX_CHECK_INTERVAL);
         self.next_check = (!self.has_logged).then(|| now.plus(interval));
     }
