@@ -6,7 +6,6 @@
 mod agent;
 mod change_voters;
 mod check;
-mod command_kind;
 mod completion;
 #[cfg(feature = "demo")]
 mod demo;
@@ -29,6 +28,7 @@ mod registry_flags;
 mod reset;
 mod resign;
 mod run;
+mod settings_owner;
 mod status;
 mod switchover;
 mod tips;
@@ -48,12 +48,12 @@ use quorate_agent::{Exit, Supervision};
 use quorate_host::style;
 use tokio::runtime;
 
-use command_kind::CommandKind;
 use flags::ConfigFlags;
 use quorate_config::masking::masked;
 use quorate_config::{Config, Environment, LoadedConfig, NameRequirement, load_with};
 use quorate_host::files;
 use quorate_supervisor::guardian::ProcessRole;
+use settings_owner::SettingsOwner;
 use variables::{EnvFlagValues, ParseError};
 
 /// Leader election by a majority of independent Redis servers.
@@ -155,12 +155,12 @@ pub fn main() -> Exit {
     };
 
     let environment = Environment::for_this_process();
-    let kind = command_kind::of(&line, &environment);
-    let variables = EnvFlagValues::read(&line, kind, &environment);
+    let owner = settings_owner::of(&line, &environment);
+    let variables = EnvFlagValues::read(&line, owner, &environment);
     let ended = match ChildArguments::parse(&line) {
         Some(child) => child.execute(supervision),
         None => match variables.parse(&line) {
-            Ok(arguments) => execute(arguments.command, kind, &variables, supervision),
+            Ok(arguments) => execute(arguments.command, owner, &variables, supervision),
             Err(ParseError::Variable(message)) => return output::fail(&message, Exit::Configuration),
             // Laying out the help takes time, so do that only when help or a usage error is printed.
             Err(ParseError::Usage) => {
@@ -249,7 +249,7 @@ fn takes_value(subcommand: Option<&&str>, flag: &str) -> bool {
 
 fn execute(
     command: Command,
-    kind: CommandKind,
+    owner: SettingsOwner,
     variables: &EnvFlagValues,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
@@ -257,7 +257,7 @@ fn execute(
         Command::Run(arguments) => with_candidate_config(&arguments.config, supervision, |loaded| {
             run::execute(loaded, &arguments, variables, supervision)
         }),
-        Command::Exec(mut arguments) => exec::execute(&mut arguments, kind, variables, supervision),
+        Command::Exec(mut arguments) => exec::execute(&mut arguments, owner, variables, supervision),
         Command::Agent(arguments) => with_config_for(&arguments.config, NameRequirement::Ignored, |loaded| {
             agent::execute(loaded, &arguments, supervision)
         }),

@@ -21,9 +21,9 @@ use quorate_config::{Config, Environment, LogLevel, keys, once};
 use quorate_redis::MAX_SLOTS;
 use quorate_supervisor::guardian;
 
-use super::command_kind::CommandKind;
 use super::flags::{ConfigFlags, parse_duration, parse_positive_duration};
 use super::health_flags::HealthFlags;
+use super::settings_owner::SettingsOwner;
 use super::variables::{self, EnvFlagValues};
 use super::{Exit, Supervision, output, with_candidate_config};
 
@@ -211,11 +211,11 @@ that time.";
 
 pub(super) fn execute(
     arguments: &mut ExecArguments,
-    kind: CommandKind,
+    owner: SettingsOwner,
     variables: &EnvFlagValues,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
-    arguments.config.0.is_job = kind == CommandKind::Job;
+    arguments.config.0.may_belong_to_service = owner == SettingsOwner::OuterService;
     with_candidate_config(&arguments.config, supervision, |mut loaded| {
         if arguments.once {
             arguments.configure_once(&mut loaded.config);
@@ -225,7 +225,7 @@ pub(super) fn execute(
             Ok(exit)
         };
         // The guardian uses no decision that depends on `is_process_one`, which holds only for its child.
-        let plan = match plan::decide(arguments, kind, &loaded.config, guardian::is_process_one()) {
+        let plan = match plan::decide(arguments, owner, &loaded.config, guardian::is_process_one()) {
             Ok(plan) => plan,
             Err(conflict) => return refuse(conflict, Exit::Configuration),
         };

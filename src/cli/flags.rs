@@ -70,7 +70,7 @@ impl FromArgMatches for ConfigFlags {
             values: flags.filter_map(given).collect(),
             voters: matches.get_many(VOTERS).into_iter().flatten().cloned().collect(),
             former_voters: matches.get_many(FORMER_VOTERS).into_iter().flatten().cloned().collect(),
-            is_job: false,
+            may_belong_to_service: false,
         }))
     }
 

@@ -13,7 +13,7 @@ use clap::{Arg, Parser};
 use quorate_config::Environment;
 use quorate_config::service_flags::{SERVICE_FLAGS, variable};
 
-use super::command_kind::{CommandKind, flag_values};
+use super::settings_owner::{SettingsOwner, flag_values};
 use super::{Arguments, clap_error_message};
 
 /// A command has one health check, so any of these flags overrides the variables of all four.
@@ -32,17 +32,17 @@ pub(super) enum ParseError {
 
 impl EnvFlagValues {
     /// Reads the variables that apply to the command of `line`, and that no flag overrides.
-    pub(super) fn read(line: &[OsString], kind: CommandKind, environment: &Environment) -> Self {
+    pub(super) fn read(line: &[OsString], owner: SettingsOwner, environment: &Environment) -> Self {
         let is_given = |flag: &str| !flag_values(line, flag).is_empty();
-        let is_job_line = flag_values(line, "--on-exit") == ["exit"];
+        let exits_with_command = flag_values(line, "--on-exit") == ["exit"];
         let may_begin_twice =
             environment.text(&variable("--on-lost")).is_some_and(|value| value.trim() == "restandby");
         let applies = |flag: &str| match line.get(1).and_then(|command| command.to_str()) {
             // The variable may be meant for a service, and would let the job on this line begin twice.
-            Some("exec") if flag == "--on-lost" && is_job_line && may_begin_twice => false,
+            Some("exec") if flag == "--on-lost" && exits_with_command && may_begin_twice => false,
             // A job ignores the variables: it may start in a service's container, whose `QUORATE_LIMIT` or
             // `QUORATE_ON_EXIT` would run the job more than once.
-            Some("exec") => kind == CommandKind::Service,
+            Some("exec") => owner == SettingsOwner::Command,
             Some("run") => flag.starts_with("--health-"),
             _ => false,
         };

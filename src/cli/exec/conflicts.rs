@@ -10,7 +10,8 @@ pub(super) fn check(options: &ExecArguments, rules: &RunRules, config: &Config) 
     let is_set = config.election_set.is_some();
     let has_slots = options.limit > 1;
     let has_roles = options.roles.roles().is_some();
-    let restarts = rules.on_exit == OnExit::Restart;
+    let on_exit = rules.kind.on_exit();
+    let restarts = on_exit == OnExit::Restart;
     let holds = !rules.hold_at_least.is_zero();
     let publishers = &config.publishers;
     let shows_leader = publishers.pod_label.is_some()
@@ -28,7 +29,7 @@ pub(super) fn check(options: &ExecArguments, rules: &RunRules, config: &Config) 
     } else if is_set && options.acquire_timeout.is_some() {
         "--acquire-timeout: it is for one election, and several are given. With several elections each process \
          leads only its share, so not being elected is not a reason to give up. Start one exec for each job"
-    } else if has_roles && rules.on_exit == OnExit::Hold {
+    } else if has_roles && on_exit == OnExit::Hold {
         "--on-exit hold: it cannot be combined with --promote, which needs a running command to lead"
     } else if has_roles && restarts {
         "--on-exit restart: with --promote the command is restarted anyway, as a standby. Remove the flag"
@@ -44,7 +45,7 @@ pub(super) fn check(options: &ExecArguments, rules: &RunRules, config: &Config) 
         "--limit: it cannot be combined with --promote, which promotes the command of a single leader"
     } else if restarts && holds {
         "--hold-at-least keeps a command from running again, and --on-exit restart runs it again; remove one of the two"
-    } else if rules.hold_at_most.is_some() && rules.on_exit == OnExit::Hold {
+    } else if rules.hold_at_most.is_some() && on_exit == OnExit::Hold {
         "--hold-at-most: --on-exit hold keeps the lease without a limit; remove one of the two"
     } else if rules.hold_at_most.is_some_and(|longest| longest < rules.hold_at_least) {
         "--hold-at-most is shorter than --hold-at-least: raise the first, or lower the second"

@@ -10,9 +10,10 @@ use clap::{Args, Command, FromArgMatches};
 use fastrand::Rng;
 use quorate_agent::exec::ExecPlan;
 use quorate_config::Environment;
+use quorate_supervisor::gate::runner::RunKind;
 
 use super::{ExecArguments, plan};
-use crate::cli::command_kind::{self, CommandKind};
+use crate::cli::settings_owner::{self, SettingsOwner};
 
 /// The options and circumstances that decide whether a command is a job. Each may also be absent. All their
 /// combinations are tried.
@@ -75,30 +76,30 @@ fn decide(parser: &mut Command, words: &[&str]) -> Option<Decisions> {
     line.extend(words.iter().filter(|word| word.starts_with("--")).chain(&["--", "/bin/true"]));
     let line: Vec<_> = line.into_iter().map(OsString::from).collect();
 
-    let kind = command_kind::of(&line, &environment);
+    let owner = settings_owner::of(&line, &environment);
     let arguments = ExecArguments::from_arg_matches(&parser.try_get_matches_from_mut(line).ok()?).unwrap();
     let config = quorate_config::load(&arguments.config.0, &environment).unwrap().config;
-    Some(match plan::decide(&arguments, kind, &config, words.contains(&"process_one")) {
-        Ok(plan) => decisions_of(kind, &plan),
+    Some(match plan::decide(&arguments, owner, &config, words.contains(&"process_one")) {
+        Ok(plan) => decisions_of(owner, &plan),
         Err(conflict) => [("refusal", conflict.to_owned())].into(),
     })
 }
 
-fn decisions_of(kind: CommandKind, plan: &ExecPlan) -> Decisions {
+fn decisions_of(owner: SettingsOwner, plan: &ExecPlan) -> Decisions {
     let ExecPlan { rules, work_policy, port, log, .. } = plan;
     let release =
         plan.release_after_crash.as_ref().map_or_else(|why| format!("{why:?}"), |_| "Ok".to_owned());
+    let (RunKind::Job { on_stopped: on_lost } | RunKind::Service { on_lost, .. }) = rules.kind;
     let decisions: [(_, &dyn Debug); _] = [
         ("refusal", &format_args!("none")),
-        ("kind", &kind),
+        ("settings_owner", &owner),
         ("elections", &plan.elections),
         ("lease_policy", &plan.lease_policy),
         ("acquire", &rules.acquire),
         ("reads_job_name", &plan.reads_job_name),
-        ("on_exit", &rules.on_exit),
-        ("runs_once", &rules.runs_once),
-        ("is_job", &rules.is_job),
-        ("on_lost", &rules.on_lost),
+        ("on_exit", &rules.kind.on_exit()),
+        ("is_job", &rules.kind.is_job()),
+        ("on_lost", &on_lost),
         ("exits_on_failure", &rules.exits_on_failure),
         ("hold_at_least", &rules.hold_at_least),
         ("hold_at_most", &rules.hold_at_most),

@@ -4,10 +4,9 @@
 //!
 //! | property | meaning |
 //! |---|---|
-//! | [`CommandKind`] | whether the configuration may be that of another process; known before the line is parsed |
+//! | [`SettingsOwner`] | whether the configuration may be that of another process; known before the line is parsed |
 //! | `gives_up` | the wait to be elected has a limit: `--acquire-timeout` or `--once` |
-//! | `runs_once` | the command is not started again after it has ended by itself |
-//! | `is_job` | `exec` exits with its one command, which is no service (`--on-lost restandby`, `--promote`) |
+//! | [`RunKind`] | whether the command is a job, as docs/reference/exec.md uses the word |
 //! | `--once` | cron or a Kubernetes Job starts the command, and retries it or mails its output |
 
 use std::path::PathBuf;
@@ -20,11 +19,11 @@ use quorate_proto::LeasePolicy;
 use quorate_steering::churn::revision_in_pod_name;
 use quorate_steering::{InCluster, Revision, TrialTimeout, WorkPolicy};
 use quorate_supervisor::gate::health::HealthCheck;
-use quorate_supervisor::gate::runner::{Acquire, OnExit, OnLost, RunRules};
+use quorate_supervisor::gate::runner::{Acquire, OnExit, OnLost, RunKind, RunRules};
 use quorate_supervisor::isolation::PidNamespace;
 
 use super::{
-    CommandKind, CrashRelease, ExecArguments, Namespace, OnExitFlag, OnFailureFlag, OnLostFlag, conflicts,
+    CrashRelease, ExecArguments, Namespace, OnExitFlag, OnFailureFlag, OnLostFlag, SettingsOwner, conflicts,
 };
 
 /// How long the leftover processes of a job may run: half the shortest period of cron, so that a job which
@@ -39,7 +38,7 @@ const TRIAL_TIMEOUT_MARGIN: Duration = Duration::from_mins(2);
 /// Makes the plan, or returns the message for options that conflict.
 pub(super) fn decide(
     options: &ExecArguments,
-    kind: CommandKind,
+    owner: SettingsOwner,
     config: &Config,
     is_process_one: bool,
 ) -> Result<ExecPlan, &'static str> {
@@ -49,12 +48,12 @@ pub(super) fn decide(
         limit => Elections::Slots(limit),
     };
     let work = work(options);
-    let rules = run_rules(options, &work, elections, is_process_one);
+    let rules = run_rules(options, elections, is_process_one);
     conflicts::check(options, &rules, config)?;
 
-    let is_service = kind == CommandKind::Service;
+    let owns_settings = owner == SettingsOwner::Command;
     let is_set = elections == Elections::Set;
-    let exits = rules.on_exit == OnExit::Exit;
+    let exits = rules.kind.on_exit() == OnExit::Exit;
     // With a set of elections or `--promote`, and without `--stop-signal`, the image's stop signal reaches
     // the command only by forwarding. So it is caught as a request to shut down only if there is a pre-stop
     // hook.
@@ -68,7 +67,7 @@ pub(super) fn decide(
         work_policy: work_policy(options, &work, &rules, elections, config),
         workload: options.rollout.workload.clone(),
         revision: config.revision.clone().or_else(pod_revision),
-        reads_job_name: kind == CommandKind::PodJob && matches!(rules.acquire, Acquire::Once { .. }),
+        reads_job_name: owner == SettingsOwner::Pod && matches!(rules.acquire, Acquire::Once { .. }),
         termination_log: options.rollout.termination_log.clone(),
         // A job succeeds only if its command does. A service succeeds if it was asked to stop.
         exit_on_shutdown: if exits && !is_set { Exit::NotElected } else { Exit::Success },
@@ -79,22 +78,22 @@ pub(super) fn decide(
         catches_image_stop_signals: is_in_pod && sends_stop_signal || work.lifecycle.pre_stop.is_some(),
         port: PortRules {
             // Nobody probes the port of a job, and cron would mail a warning after each run.
-            on_port_in_use: if is_service {
+            on_port_in_use: if owns_settings {
                 OnPortInUse::UseFreePortAndWarn
             } else {
                 OnPortInUse::UseFreePort
             },
-            may_inherit_port: kind == CommandKind::Job && !options.sets_key("http.listen"),
+            may_inherit_port: owner == SettingsOwner::OuterService && !options.sets_key("http.listen"),
             may_inherit_status_file: !options.sets_key("statusFile"),
         },
         log: StartLog {
             // Cron would mail a warning after each healthy run.
             logs_risks_as_info: options.once,
-            logs_ignored_variables: !is_service,
+            logs_ignored_variables: !owns_settings,
             logs_crash_release_obstacle: config.pod.is_some() || is_in_pod,
-            warns_of_second_start: rules.is_job && rules.on_lost == OnLost::Restandby,
+            warns_of_second_start: rules.kind == RunKind::Job { on_stopped: OnLost::Restandby },
             // A line with `--on-exit exit` that is typed at a terminal is a lock, whatever its environment.
-            warns_of_prompts: !is_service || exits,
+            warns_of_prompts: !owns_settings || exits,
         },
         work,
         rules,
@@ -127,7 +126,7 @@ fn work(options: &ExecArguments) -> Work {
     }
 }
 
-fn run_rules(options: &ExecArguments, work: &Work, elections: Elections, is_process_one: bool) -> RunRules {
+fn run_kind(options: &ExecArguments, elections: Elections) -> RunKind {
     let on_exit = match options.on_exit {
         None if gives_up(options) => OnExit::Exit,
         None | Some(OnExitFlag::Release) => OnExit::Release,
@@ -135,12 +134,25 @@ fn run_rules(options: &ExecArguments, work: &Work, elections: Elections, is_proc
         Some(OnExitFlag::Exit) => OnExit::Exit,
         Some(OnExitFlag::Hold) => OnExit::Hold,
     };
-    let runs_once = matches!(on_exit, OnExit::Exit | OnExit::Hold) && work.roles.is_none();
+    let on_lost = options.on_lost.map(|flag| match flag {
+        OnLostFlag::Restandby => OnLost::Restandby,
+        OnLostFlag::Exit => OnLost::Exit,
+    });
     // The commands of a set move between processes all the time.
     let is_job = on_exit == OnExit::Exit
-        && work.roles.is_none()
+        && options.roles.roles().is_none()
         && elections != Elections::Set
-        && (gives_up(options) || options.on_lost != Some(OnLostFlag::Restandby));
+        && (gives_up(options) || on_lost != Some(OnLost::Restandby));
+    if is_job {
+        RunKind::Job { on_stopped: on_lost.unwrap_or(OnLost::Exit) }
+    } else {
+        RunKind::Service { on_exit, on_lost: on_lost.unwrap_or(OnLost::Restandby) }
+    }
+}
+
+fn run_rules(options: &ExecArguments, elections: Elections, is_process_one: bool) -> RunRules {
+    let kind = run_kind(options, elections);
+    let is_meant_to_end = kind.on_exit().is_final() && options.roles.roles().is_none();
     // The failure of one command of a set does not end the others.
     let exits_on_failure = options.on_failure == OnFailureFlag::Exit && elections != Elections::Set;
     let default_hold = if options.once { once::default_hold(options.hold_at_most) } else { Duration::ZERO };
@@ -164,21 +176,14 @@ fn run_rules(options: &ExecArguments, work: &Work, elections: Elections, is_proc
             // was left for this host.
             None => Acquire::Within(Duration::ZERO),
         },
-        on_exit,
-        on_lost: match options.on_lost {
-            None | Some(OnLostFlag::Exit) if is_job => OnLost::ExitJob,
-            None | Some(OnLostFlag::Restandby) => OnLost::Restandby,
-            Some(OnLostFlag::Exit) => OnLost::Exit,
-        },
-        runs_once,
-        is_job,
+        kind,
         exits_on_failure,
         hold_at_least: options.hold_at_least.unwrap_or(default_hold),
         // Holding the lease after a failure would use up the time that a Job has for its retries.
         holds_after_failure: !(options.once && exits_on_failure),
         hold_at_most: options.hold_at_most,
-        children_timeout_after_success: children_timeout(runs_once),
-        children_timeout_after_failure: children_timeout(is_job),
+        children_timeout_after_success: children_timeout(is_meant_to_end),
+        children_timeout_after_failure: children_timeout(kind.is_job()),
     }
 }
 
@@ -192,7 +197,7 @@ fn release_after_crash(
 ) -> Result<PathBuf, CrashReleaseObstacle> {
     if options.crash_release == CrashRelease::Never {
         Err(CrashReleaseObstacle::TurnedOff)
-    } else if gives_up(options) || rules.on_exit == OnExit::Exit || !rules.hold_at_least.is_zero() {
+    } else if gives_up(options) || rules.kind.on_exit() == OnExit::Exit || !rules.hold_at_least.is_zero() {
         Err(CrashReleaseObstacle::Job)
     } else if elections != Elections::One {
         Err(CrashReleaseObstacle::SeveralElections)
@@ -243,7 +248,7 @@ fn work_policy(
             None if work.lifecycle.startup.is_some() => TrialTimeout::Probed(allowance),
             None => TrialTimeout::Guessed(allowance),
         },
-        unready_timeout: (rules.on_exit != OnExit::Exit).then_some(rollout.unready_timeout),
+        unready_timeout: (rules.kind.on_exit() != OnExit::Exit).then_some(rollout.unready_timeout),
         has_slots: matches!(elections, Elections::Slots(_)),
     }
 }

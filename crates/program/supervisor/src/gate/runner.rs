@@ -59,7 +59,7 @@ use spawner::Spawner;
 pub use super::signal_forwarding::FORWARDED_SIGNALS;
 pub use outer_leases::OuterLeases;
 pub(super) use plan::set_environment;
-pub use plan::{Acquire, CommandPlan, ELECTION_PLACEHOLDER, Environment, OnExit, OnLost, RunRules};
+pub use plan::{Acquire, CommandPlan, ELECTION_PLACEHOLDER, Environment, OnExit, OnLost, RunKind, RunRules};
 pub use policy::Backoffs;
 pub(crate) use priority::{CpuQuotaScan, CpuQuotaSource};
 pub use report::Report;
@@ -345,7 +345,7 @@ impl Runner {
         self.link.report(Report::Work(term, WorkState::Stopped));
         match interruption {
             Interruption::Close(reason, done) => {
-                if reason != EndReason::Resigned && self.plan.rules.on_lost == OnLost::Exit {
+                if self.plan.rules.kind.exits_after(reason) {
                     self.policy.exit_with(ExecOutcome::Lost);
                 }
                 // Sending fails only if the election no longer waits for the work to stop.
@@ -370,7 +370,7 @@ impl Runner {
         }
         if let Some(outcome) = self.policy.outcome_of(&command_exit) {
             self.policy.exit_with(outcome);
-        } else if command_exit.reason.is_none() && !self.plan.rules.runs_once {
+        } else if command_exit.reason.is_none() && !self.plan.is_meant_to_end() {
             let pause = self.policy.back_off(&command_exit);
             tracing::info!(election = %self.link.name(), pause_ms = whole_ms(pause),
                 "handing over: the command has ended");
@@ -394,7 +394,7 @@ impl Runner {
         let left = end.observer_elapsed(clock::now().at);
         let is_retried = (command_exit.has_failed || command_exit.is_job_incomplete)
             && !self.plan.rules.holds_after_failure;
-        if left.is_zero() || is_retried || self.plan.rules.on_exit == OnExit::Hold {
+        if left.is_zero() || is_retried || self.plan.rules.kind.on_exit() == OnExit::Hold {
             return None;
         }
 
@@ -403,8 +403,9 @@ impl Runner {
         match self.lead_without_command(Some(end)).await? {
             Interruption::Close(reason, done) => {
                 // The job is done, so a lost leadership matters only for `--on-lost`.
-                let is_lost = reason != EndReason::Resigned && self.plan.rules.on_exit == OnExit::Release;
-                command_exit.reason = (is_lost && self.plan.rules.on_lost == OnLost::Exit).then_some(reason);
+                let kind = self.plan.rules.kind;
+                command_exit.reason =
+                    (kind.on_exit() == OnExit::Release && kind.exits_after(reason)).then_some(reason);
                 Some(done)
             }
             Interruption::Signal(_) => {

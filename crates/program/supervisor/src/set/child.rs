@@ -18,13 +18,13 @@ use futures_util::future::{BoxFuture, OptionFuture};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use quorate_host::clock;
-use quorate_proto::{Moment, Term, whole_ms};
+use quorate_proto::{EndReason, Moment, Term, whole_ms};
 use quorate_work_contract::{CutOff, RunResult, WorkEnd};
 use tokio::sync::{mpsc, oneshot};
 
 use super::SharedState;
 use super::link::{ChildOutcome, ChildSettings, FromChild, Link, ToChild};
-use crate::gate::runner::{Backoffs, ExecOutcome, OnExit, OnLost, Report};
+use crate::gate::runner::{Backoffs, ExecOutcome, OnExit, Report};
 use crate::gate::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, threaded_gate};
 use crate::processes::ProcessExit;
 
@@ -337,12 +337,12 @@ impl ElectionCommand {
 
         match child.outcome {
             _ if child.is_exit_requested => {}
-            Some(ChildOutcome::Command(code)) if plan.rules.on_exit == OnExit::Exit => {
+            Some(ChildOutcome::Command(code)) if plan.rules.kind.on_exit() == OnExit::Exit => {
                 let outcome = ExecOutcome::Command(ProcessExit { code, signal: None });
                 self.shared.shut_down(self.leadership.election(), outcome, "--on-exit");
             }
             Some(ChildOutcome::Lost) | None
-                if plan.rules.on_lost == OnLost::Exit && child.has_lost_lease() =>
+                if plan.rules.kind.exits_after(EndReason::Lost) && child.has_lost_lease() =>
             {
                 self.shared.shut_down(self.leadership.election(), ExecOutcome::Lost, "--on-lost");
             }

@@ -69,14 +69,14 @@ impl CommandExit {
         let exited_by_itself = reason.is_none() && !was_signalled && !work.is_past_max_hold;
         // Other hosts take a job's exit code 0 to mean that its run is done.
         let is_undone = work.is_job_incomplete
-            || plan.rules.is_job && ended.code == 0 && work.children_stop_reason.is_some();
+            || plan.rules.kind.is_job() && ended.code == 0 && work.children_stop_reason.is_some();
         let result = RunResult {
             exit_code: (exited_by_itself && !is_undone).then_some(ended.code),
             cut_off: work.cut_off(plan, exited_by_itself),
         };
 
         if let Some(term) = term
-            && plan.rules.on_exit == OnExit::Hold
+            && plan.rules.kind.on_exit() == OnExit::Hold
             && result.exit_code == Some(0)
         {
             // With `--on-exit hold`, success makes the leader ready, even if no probe has passed yet.
@@ -108,7 +108,7 @@ impl CommandExit {
             Some(term) if command_exit.is_fatal_failure(plan) && !work.is_past_max_hold => {
                 link.report(Report::JobEnded(term, JobEnd::Failed));
             }
-            Some(term) if plan.rules.on_exit == OnExit::Exit => {
+            Some(term) if plan.rules.kind.on_exit() == OnExit::Exit => {
                 if let Some(end) = job_end(plan, work, result) {
                     link.report(Report::JobEnded(term, end));
                 }
@@ -123,7 +123,7 @@ impl CommandExit {
     fn warn_if_incomplete(&self, plan: &CommandPlan, election: &str, work: &ProcessTree, term: Option<Term>) {
         let reason =
             self.reason.map_or(if work.is_past_max_hold { "overdue" } else { "signal" }, end_reason_str);
-        if plan.rules.runs_once && !work.is_past_max_hold {
+        if plan.is_meant_to_end() && !work.is_past_max_hold {
             tracing::warn!(%election, term, code = self.ended.code, reason,
                 "the job was stopped before its end, and may be incomplete");
         }
@@ -138,7 +138,7 @@ impl CommandExit {
     /// because of a probe or hook must not run again either: a Kubernetes Job counts one attempt per
     /// container.
     pub(super) fn is_fatal_failure(&self, plan: &CommandPlan) -> bool {
-        let is_stopped_job = plan.rules.on_exit == OnExit::Exit && self.reason.is_some();
+        let is_stopped_job = plan.rules.kind.on_exit() == OnExit::Exit && self.reason.is_some();
         self.has_failed && (plan.rules.exits_on_failure || is_stopped_job)
     }
 }
@@ -149,7 +149,7 @@ fn job_end(plan: &CommandPlan, work: &ProcessTree, result: RunResult) -> Option<
         Some(0) if result.cut_off.is_none() => Some(JobEnd::Completed),
         Some(0) => Some(JobEnd::Interrupted),
         Some(_) => Some(JobEnd::Failed),
-        None if work.is_past_max_hold || plan.rules.is_job => Some(JobEnd::Interrupted),
+        None if work.is_past_max_hold || plan.rules.kind.is_job() => Some(JobEnd::Interrupted),
         None => None,
     }
 }

@@ -145,7 +145,7 @@ impl LeaderRun {
             self.work.signal_leftovers(&self.plan, kill_deadline, Some(claim), now.at);
         }
 
-        let is_kept = self.plan.rules.on_exit == OnExit::Hold
+        let is_kept = self.plan.rules.kind.on_exit() == OnExit::Hold
             || now.at.is_before(self.work.started_at.plus(policy.min_hold()));
         if self.reason.is_none() && !is_kept {
             policy.resign_if_stuck(&mut self.work, now.at);
@@ -158,7 +158,7 @@ impl LeaderRun {
         let Some(ended) = self.work.exit_status else { return };
         if self.children_deadline.is_none() {
             // With `--on-exit hold`, the leader stays ready after its command has succeeded.
-            let is_holding = self.plan.rules.on_exit == OnExit::Hold && ended.code == 0;
+            let is_holding = self.plan.rules.kind.on_exit() == OnExit::Hold && ended.code == 0;
             let state = if is_holding { WorkState::Ready } else { WorkState::Stopping };
             self.link.report(Report::Work(self.lease.term, state));
             // A forwarded signal that has stopped the command is meant for its leftover processes, too.

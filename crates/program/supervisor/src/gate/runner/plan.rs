@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::process::Command;
 use std::time::Duration;
 
+use quorate_proto::EndReason;
 use quorate_work_contract::Watchdog;
 use serde::{Deserialize, Serialize};
 
@@ -28,6 +29,14 @@ pub enum OnExit {
     Hold,
 }
 
+impl OnExit {
+    /// Whether the command is not started again.
+    #[must_use]
+    pub fn is_final(self) -> bool {
+        matches!(self, Self::Exit | Self::Hold)
+    }
+}
+
 /// What happens after leadership was lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OnLost {
@@ -35,8 +44,48 @@ pub enum OnLost {
     Restandby,
     /// Exit `exec`.
     Exit,
-    /// Exit after a loss and also after a handover, because the command is a job that must not start twice.
-    ExitJob,
+}
+
+/// Whether the command is a job or a service, and what follows its end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RunKind {
+    /// The only command of `exec`, which exits with it. A job has failed if it is cut off.
+    Job {
+        /// What happens after Quorate has stopped the job, for a lost lease and also for a handover.
+        on_stopped: OnLost,
+    },
+    /// Any other command. It campaigns again after a handover.
+    Service {
+        /// What happens after the command has ended by itself.
+        on_exit: OnExit,
+        /// What happens after leadership was lost.
+        on_lost: OnLost,
+    },
+}
+
+impl RunKind {
+    /// Whether the command is a job.
+    #[must_use]
+    pub fn is_job(self) -> bool {
+        matches!(self, Self::Job { .. })
+    }
+
+    /// What happens after the command has ended by itself.
+    #[must_use]
+    pub fn on_exit(self) -> OnExit {
+        match self {
+            Self::Job { .. } => OnExit::Exit,
+            Self::Service { on_exit, .. } => on_exit,
+        }
+    }
+
+    /// Whether `exec` exits if its leadership ends for this reason while the command runs.
+    pub(crate) fn exits_after(self, reason: EndReason) -> bool {
+        match self {
+            Self::Job { on_stopped } => on_stopped == OnLost::Exit,
+            Self::Service { on_lost, .. } => on_lost == OnLost::Exit && reason != EndReason::Resigned,
+        }
+    }
 }
 
 /// How long to wait to be elected.
@@ -75,19 +124,12 @@ impl Acquire {
 
 /// The kind of run: when the command starts, how long it keeps the lease, and what follows its end.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a decision of its own")]
 pub struct RunRules {
     /// How long to wait to be elected, in each campaign.
     pub acquire: Acquire,
-    /// What happens after the command has ended by itself.
-    pub on_exit: OnExit,
-    /// What happens after leadership was lost.
-    pub on_lost: OnLost,
-    /// Whether the command is meant to end by itself, and is not started again then.
-    pub runs_once: bool,
-    /// Whether the command is a job: `exec` exits with it, and it has failed if it is cut off.
-    pub is_job: bool,
-    /// Whether a failure of the work makes `exec` exit, whatever `on_exit` says.
+    /// Whether the command is a job or a service.
+    pub kind: RunKind,
+    /// Whether a failure of the work makes `exec` exit, whatever `kind` says.
     pub exits_on_failure: bool,
     /// How long to keep the lease at least, from the start of the command, even if the command ends sooner.
     pub hold_at_least: Duration,
@@ -144,6 +186,11 @@ pub struct CommandPlan {
 }
 
 impl CommandPlan {
+    /// Whether the command is meant to end by itself, and is not started again then.
+    pub(super) fn is_meant_to_end(&self) -> bool {
+        self.rules.kind.on_exit().is_final() && self.roles.is_none()
+    }
+
     /// The plan for one election of a set, with its name in place of `{election}`. Lines for `sh -c` stay as
     /// they are, because a name may contain shell syntax.
     #[must_use]

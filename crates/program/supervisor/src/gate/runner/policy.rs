@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::command_exit::CommandExit;
 use super::process_tree::{KillReason, ProcessTree};
-use super::{CommandPlan, ElectionLink, ExecOutcome, OnExit, OnLost, Report};
+use super::{CommandPlan, ElectionLink, ExecOutcome, OnExit, Report};
 use crate::gate::Backoff;
 use crate::guardian::unkillable::{self, LEASE_LOST_EXIT_CODE};
 
@@ -108,9 +108,9 @@ impl SupervisionPolicy {
 
         // If the end of the leadership has stopped leftover processes, `exec` exits as if the command itself
         // had been stopped.
-        let ends_exec = |reason| match reason {
-            EndReason::Resigned => plan.rules.on_lost == OnLost::ExitJob && !self.shutdown.is_cancelled(),
-            _ => plan.rules.on_lost != OnLost::Restandby,
+        let ends_exec = |reason| {
+            plan.rules.kind.exits_after(reason)
+                && (reason != EndReason::Resigned || !self.shutdown.is_cancelled())
         };
         if command_exit.is_job_incomplete || command_exit.children_stop_reason.is_some_and(ends_exec) {
             return Some(ExecOutcome::Lost);
@@ -119,7 +119,7 @@ impl SupervisionPolicy {
         let command_outcome = Some(ExecOutcome::Command(command_exit.ended));
         let Some(reason) = command_exit.reason else {
             // A signal that asked the command to stop is meant for this process, too.
-            return if command_exit.was_signalled || plan.rules.on_exit == OnExit::Exit {
+            return if command_exit.was_signalled || plan.rules.kind.on_exit() == OnExit::Exit {
                 command_outcome
             } else {
                 None
@@ -127,8 +127,8 @@ impl SupervisionPolicy {
         };
 
         let is_lost = reason != EndReason::Resigned;
-        let is_fatal = plan.rules.on_lost != OnLost::Restandby
-            || plan.watchdog == Watchdog::Exit && command_exit.was_killed;
+        let is_fatal =
+            plan.rules.kind.exits_after(reason) || plan.watchdog == Watchdog::Exit && command_exit.was_killed;
         if is_lost && is_fatal {
             Some(ExecOutcome::Lost)
         } else if self.shutdown.is_cancelled() && (!is_lost || plan.roles.is_some()) {
@@ -136,7 +136,7 @@ impl SupervisionPolicy {
             // every candidate.
             command_outcome
         } else {
-            (plan.rules.on_lost == OnLost::ExitJob).then_some(ExecOutcome::Lost)
+            plan.rules.kind.exits_after(reason).then_some(ExecOutcome::Lost)
         }
     }
 
@@ -219,12 +219,16 @@ impl SupervisionPolicy {
         let plan = &self.plan;
         let has_left_daemon = work.were_children_stopped && work.children_stop_reason.is_none();
         // A job that has finished but left a daemon behind keeps its exit code, or it would be retried.
-        let finished_job =
-            if has_left_daemon && plan.rules.on_exit == OnExit::Exit { work.exit_status } else { None };
+        let finished_job = if has_left_daemon && plan.rules.kind.on_exit() == OnExit::Exit {
+            work.exit_status
+        } else {
+            None
+        };
         let exits_early = if finished_job.is_some() {
             // A job's `exec` exits once `--hold-at-least` is over. Keeping the lease for the unkillable
             // daemon would block all later runs, on every host.
-            (plan.rules.is_job || plan.is_process_one) && !now.is_before(work.started_at.plus(self.min_hold))
+            (plan.rules.kind.is_job() || plan.is_process_one)
+                && !now.is_before(work.started_at.plus(self.min_hold))
         } else {
             // Exit early only as PID 1, because only then is the exit of `exec` certain to kill the work.
             plan.is_process_one

@@ -194,14 +194,14 @@ impl ProcessTree {
         } else if self.was_kill_delivered() {
             Some(CutOff::Killed)
         } else {
-            (self.is_past_max_hold || plan.rules.runs_once).then_some(CutOff::Stopped)
+            (self.is_past_max_hold || plan.is_meant_to_end()).then_some(CutOff::Stopped)
         }
     }
 
     /// To be called before the command's leftover processes are stopped.
     pub(super) fn check_job_is_complete(&mut self, plan: &CommandPlan) {
         // The children of process 1 would end with the container anyway, and jobs rely on that to stop a proxy.
-        self.is_job_incomplete = plan.rules.is_job
+        self.is_job_incomplete = plan.rules.kind.is_job()
             && !plan.is_process_one
             && self.exit_status.is_some_and(|ended| ended.code == 0)
             && {

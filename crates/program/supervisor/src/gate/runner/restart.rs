@@ -43,7 +43,7 @@ impl ShortRunCounter {
             Some(Signal::SIGUSR1 | Signal::SIGWINCH) => plan.is_process_one,
             _ => false,
         };
-        if plan.rules.on_exit != OnExit::Restart
+        if plan.rules.kind.on_exit() != OnExit::Restart
             || !has_succeeded
             || is_stop_signal && work.was_signalled(plan)
         {

@@ -1,5 +1,5 @@
-//! Decides whether a line of `exec` runs a job or a service. Its variables, port and publishers follow from
-//! that.
+//! Decides whom the settings around a line of `exec` are meant for. Its variables, port and publishers follow
+//! from that.
 //!
 //! The line is read before clap parses it, because the result selects the variables that are parsed with it.
 
@@ -8,18 +8,18 @@ use std::ffi::OsString;
 
 use quorate_config::{Environment, election_names, keys};
 
-/// Whether the command is a service or a job.
+/// Whom the variables, the port and the publishers in the environment and the configuration file are meant for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum CommandKind {
-    /// The environment and the configuration file are meant for this command.
-    Service,
-    /// A job, which may run inside a service. It leaves the service's variables, port and publishers alone.
-    Job,
-    /// The job that a pod exists for. The port and the Kubernetes publishers are its own.
-    PodJob,
+pub(super) enum SettingsOwner {
+    /// They are all meant for this command.
+    Command,
+    /// They may belong to a service, inside which this line runs. The line leaves them alone.
+    OuterService,
+    /// The line is what a pod exists for, so the port and the publishers are its own. It ignores the variables.
+    Pod,
 }
 
-pub(super) fn of(line: &[OsString], environment: &Environment) -> CommandKind {
+pub(super) fn of(line: &[OsString], environment: &Environment) -> SettingsOwner {
     let is_given = |flag| !flag_values(line, flag).is_empty();
     // With `--on-exit exit` alone, the environment is the command's own, unless it is that of another election.
     let exits = flag_values(line, "--on-exit") == ["exit"] && !is_given("--promote");
@@ -32,12 +32,12 @@ pub(super) fn of(line: &[OsString], environment: &Environment) -> CommandKind {
         _ => false,
     };
     if !(is_given("--once") || is_given("--acquire-timeout") || exits && names_other_election) {
-        CommandKind::Service
+        SettingsOwner::Command
     } else if is_given("--state-dir") && !["--election", "--config", "-c"].into_iter().any(is_given) {
         // As `inject` and the chart write the command that the pod exists for.
-        CommandKind::PodJob
+        SettingsOwner::Pod
     } else {
-        CommandKind::Job
+        SettingsOwner::OuterService
     }
 }
 
@@ -54,33 +54,33 @@ pub(super) fn flag_values(line: &[OsString], flag: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::CommandKind::{Job, PodJob, Service};
+    use super::SettingsOwner::{Command, OuterService, Pod};
     use super::*;
 
     #[test]
-    fn on_exit_flag_implies_job_only_when_nested_in_other_election() {
-        for (inherited, line, kind) in [
-            ("", "--once", Job),
-            ("", "--acquire-timeout=1s", Job),
-            ("", "--election migrate --on-exit exit", Service),
-            ("orders", "--election migrate --on-exit exit", Job),
-            ("orders", "--on-exit=exit --election=migrate", Job),
-            ("orders\r\n", "--election orders --on-exit exit", Service),
-            ("orders", "--on-exit exit", Service),
-            ("orders", "--election shard-{0..3} --on-exit exit", Service),
-            ("orders", "--election server --on-exit exit --promote up", Service),
-            ("orders", "--election-file=names --on-exit exit", Service),
-            ("orders", "--election migrate --on-exit hold", Service),
-            ("orders", "--election migrate -- work --once --on-exit exit", Service),
-            ("orders", "--once --state-dir=/state", PodJob),
-            ("orders", "--once --state-dir=/state -c migrate.yaml", Job),
-            ("orders", "--once --state-dir=/state --election migrate", Job),
-            ("orders", "--on-exit exit --state-dir=/state --election migrate", Job),
+    fn on_exit_flag_leaves_settings_to_service_only_when_nested_in_other_election() {
+        for (inherited, line, owner) in [
+            ("", "--once", OuterService),
+            ("", "--acquire-timeout=1s", OuterService),
+            ("", "--election migrate --on-exit exit", Command),
+            ("orders", "--election migrate --on-exit exit", OuterService),
+            ("orders", "--on-exit=exit --election=migrate", OuterService),
+            ("orders\r\n", "--election orders --on-exit exit", Command),
+            ("orders", "--on-exit exit", Command),
+            ("orders", "--election shard-{0..3} --on-exit exit", Command),
+            ("orders", "--election server --on-exit exit --promote up", Command),
+            ("orders", "--election-file=names --on-exit exit", Command),
+            ("orders", "--election migrate --on-exit hold", Command),
+            ("orders", "--election migrate -- work --once --on-exit exit", Command),
+            ("orders", "--once --state-dir=/state", Pod),
+            ("orders", "--once --state-dir=/state -c migrate.yaml", OuterService),
+            ("orders", "--once --state-dir=/state --election migrate", OuterService),
+            ("orders", "--on-exit exit --state-dir=/state --election migrate", OuterService),
         ] {
             let words: Vec<_> = line.split(' ').map(OsString::from).collect();
             assert_eq!(
                 of(&words, &Environment::new([("QUORATE_ELECTION", inherited)], None)),
-                kind,
+                owner,
                 "{line}"
             );
         }
