@@ -50,6 +50,10 @@ fn signalled_command_exits_with_128_plus_signal() {
 fn unrunnable_command_is_reported_before_campaign() {
     for (command, code, message) in [
         ("no-such-command", 127, "no such command"),
+        ("./report --month may", 127, "./report ***: no such command; remove the quotes"),
+        ("MONTH=may", 127, "MONTH=***: no such command; to set a variable for the command, write: -- env"),
+        ("MONTH=may ./report", 127, "-- sh -c 'LINE'"),
+        ("true && true", 127, "-- sh -c 'LINE'"),
         ("/etc/passwd", 126, "is not executable"),
         ("/", 126, "is not"),
         ("", 127, "the command is empty"),
@@ -61,8 +65,10 @@ fn unrunnable_command_is_reported_before_campaign() {
             .unwrap();
         assert_eq!(output.status.code(), Some(code), "{output:?}");
         let stderr = String::from_utf8(output.stderr).unwrap();
+        let first_word = command.split([' ', '=']).next().unwrap();
+        assert!(!stderr.contains("may"), "the rest may be a secret: {stderr}");
         assert!(
-            stderr.contains(command) && stderr.contains(message) && stderr.lines().count() == 1,
+            stderr.contains(first_word) && stderr.contains(message) && stderr.lines().count() == 1,
             "{stderr}"
         );
     }

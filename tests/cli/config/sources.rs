@@ -176,7 +176,7 @@ fn trailing_newline_in_variable_is_trimmed() {
     }
     let empty =
         ConfigFixture::valid_with("auth: {passwordEnv: REDIS_PASSWORD}\n").variable("REDIS_PASSWORD", "\n");
-    empty.assert_refused_with(&["auth.passwordEnv", "not set"]);
+    empty.assert_refused_with(&["auth.passwordEnv", "is empty"]);
 }
 
 #[test]

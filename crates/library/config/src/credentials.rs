@@ -104,10 +104,17 @@ impl AuthSection<'_> {
             let rule = "must be the name of an environment variable, of A to Z, 0 to 9 and `_`";
             return Err(problem(rule, "put the password into a variable and give its name here"));
         }
-        match self.environment.text(&entry.value) {
-            Some(_) => Ok(Some(PasswordSource::Env(entry.value.clone()))),
-            None => Err(problem("names a variable that is not set", &format!("set it, or use {file_key}"))),
-        }
+        let name = &entry.value;
+        let (rule, remedy) = if self.environment.text(name).is_some() {
+            return Ok(Some(PasswordSource::Env(name.clone())));
+        } else if self.environment.raw(name).is_some() {
+            ("names a variable that is not text in UTF-8", "put the password into it in UTF-8")
+        } else if self.environment.has(name) {
+            ("names a variable that is empty", "put the password into it")
+        } else {
+            ("names a variable that is not set", "set it")
+        };
+        Err(problem(rule, &format!("{remedy}, or use {file_key}")))
     }
 
     pub(super) fn auth(&self, problems: &mut Problems) -> Option<Credentials> {

@@ -75,6 +75,11 @@ impl Environment {
         Some(OsStr::from_bytes(value)).filter(|value| !value.is_empty())
     }
 
+    /// Whether the variable exists, even if it is empty.
+    pub(crate) fn has(&self, name: &str) -> bool {
+        self.variables.contains_key(OsStr::new(name))
+    }
+
     /// The name of the host, if it could be read.
     #[must_use]
     pub fn host_name(&self) -> Option<&str> {

@@ -53,7 +53,8 @@ pub fn check_command(name: &OsStr) -> Result<(), NotRunnable> {
     };
 
     let masked_name = mask_after_first_word(&name.to_string_lossy());
-    let mut found = Err(NotRunnable::not_found(format!("{masked_name}: no such command")));
+    let remedy = remedy_for_shell_line(&name.to_string_lossy());
+    let mut found = Err(NotRunnable::not_found(format!("{masked_name}: no such command{remedy}")));
     for path in paths {
         match is_executable(&path) {
             Ok(true) => match interpreter::check(&path) {
@@ -66,11 +67,28 @@ pub fn check_command(name: &OsStr) -> Result<(), NotRunnable> {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => {
                 let path = mask_after_first_word(&path.to_string_lossy());
-                found = Err(NotRunnable::not_executable(format!("{path}: {error}")));
+                found = Err(NotRunnable::not_executable(format!("{path}: {error}{remedy}")));
             }
         }
     }
     found
+}
+
+/// What to add to the message if the name of the command looks like a line for a shell.
+fn remedy_for_shell_line(name: &str) -> &'static str {
+    let is_variable =
+        |word: &str| !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let sets_variable = name.split_once('=').is_some_and(|(word, _)| is_variable(word));
+    let has_blanks = name.contains(char::is_whitespace);
+    if sets_variable && !has_blanks {
+        "; to set a variable for the command, write: -- env NAME=VALUE COMMAND"
+    } else if sets_variable || name.contains(['&', '|', ';', '<', '>', '$', '`', '\n']) {
+        "; exec starts no shell, so for a line of shell write: -- sh -c 'LINE'"
+    } else if has_blanks {
+        "; remove the quotes around the command and its arguments, so that each is a word of its own"
+    } else {
+        ""
+    }
 }
 
 fn is_executable(path: &Path) -> io::Result<bool> {

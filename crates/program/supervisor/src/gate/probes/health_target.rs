@@ -22,25 +22,32 @@ pub struct HealthTarget {
 
 /// The text is not an `http://` address to check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(r#"must be http://HOST[:PORT][/PATH], without a login or blanks: for HTTPS, give --health-probe '{{"httpGet":{{"scheme":"HTTPS","port":8443}}}}'"#)]
-pub struct InvalidHealthUrl;
+pub enum InvalidHealthUrl {
+    /// The URL has another form.
+    #[error(r#"must be http://HOST[:PORT][/PATH], without a login or blanks: for HTTPS, give --health-probe '{{"httpGet":{{"scheme":"HTTPS","port":8443}}}}'"#)]
+    Form,
+    /// The URL has a colon after its host, and no valid port.
+    #[error("must have a port from 1 to 65535 after the colon")]
+    Port,
+}
 
 impl FromStr for HealthTarget {
     type Err = InvalidHealthUrl;
 
     fn from_str(text: &str) -> Result<Self, InvalidHealthUrl> {
-        let uri: Uri = text.parse().map_err(|_| InvalidHealthUrl)?;
-        let host = uri.host().filter(|host| !host.is_empty()).ok_or(InvalidHealthUrl)?;
+        let uri: Uri = text.parse().map_err(|_| InvalidHealthUrl::Form)?;
+        let host = uri.host().filter(|host| !host.is_empty()).ok_or(InvalidHealthUrl::Form)?;
         if uri.scheme_str() != Some("http") || uri.authority().is_some_and(|all| all.as_str().contains('@')) {
-            return Err(InvalidHealthUrl);
+            return Err(InvalidHealthUrl::Form);
         }
         let bare = host.trim_start_matches('[').trim_end_matches(']');
         if host.starts_with('[') && bare.parse::<Ipv6Addr>().is_err() {
-            return Err(InvalidHealthUrl);
+            return Err(InvalidHealthUrl::Form);
         }
+        let authority = uri.authority().ok_or(InvalidHealthUrl::Form)?.to_string();
+        let port = if authority == host { Some(80) } else { uri.port_u16().filter(|&port| port != 0) };
+        let port = port.ok_or(InvalidHealthUrl::Port)?;
         let host = bare.to_owned();
-        let port = uri.port_u16().unwrap_or(80);
-        let authority = uri.authority().ok_or(InvalidHealthUrl)?.to_string();
         let path =
             uri.query().map_or_else(|| uri.path().to_owned(), |query| format!("{}?{query}", uri.path()));
         Ok(Self { authority, path, host, port })
@@ -141,7 +148,12 @@ mod tests {
             "http://[::z]/",
             "",
         ] {
-            assert_eq!(bad.parse::<HealthTarget>(), Err(InvalidHealthUrl), "{bad}");
+            assert_eq!(bad.parse::<HealthTarget>(), Err(InvalidHealthUrl::Form), "{bad}");
+        }
+        for bad in
+            ["http://localhost:80800/", "http://localhost:0", "http://localhost:/", "http://[::1]:http/"]
+        {
+            assert_eq!(bad.parse::<HealthTarget>(), Err(InvalidHealthUrl::Port), "{bad}");
         }
     }
 
