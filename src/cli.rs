@@ -107,7 +107,7 @@ variables, then flags; later wins.
 The pages that messages name, such as docs/operate/redis.md, are installed in share/doc/quorate.
 
 Exit codes: 0 success, 1 failed, 2 usage, 64 configuration refused, 69 no quorum of voters, 70 a bug, \
-75 not elected, or the work was cut off.";
+75 not elected, or a service lost its lease. exec has more (docs/reference/exec.md).";
 
 #[derive(Debug, Subcommand)]
 enum Command {

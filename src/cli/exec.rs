@@ -32,7 +32,7 @@ use super::{Exit, Supervision, output, with_candidate_config};
 #[command(after_help = EXAMPLES, mut_args = variables::move_env_to_help)]
 #[command(group = ArgGroup::new("gives_up").args(["once", "acquire_timeout"]).multiple(true))]
 pub(super) struct ExecArguments {
-    /// Run a job on one of the hosts that start it within 30s; the others exit with 0
+    /// Run a job on one of the hosts that start it within 30s, or in the same minute; the others exit with 0
     #[arg(long)]
     once: bool,
     /// The signal that asks the command to stop. A shell forwards no signals and ignores WINCH, so write
@@ -61,16 +61,16 @@ pub(super) struct ExecArguments {
     #[arg(long, value_enum, default_value_t = CrashRelease::Auto, value_name = "WHEN")]
     #[arg(env = "QUORATE_CRASH_RELEASE")]
     crash_release: CrashRelease,
-    /// After leadership was lost: campaign again, or exit with 75. A leader that was killed because it could
-    /// not run in time exits with 75 anyway [default: restandby; with --on-exit exit: exit, also after
-    /// a handover, so that a job never begins twice, unless there are several elections or --promote]
+    /// After leadership was lost: campaign again, or exit. A leader that was killed because it could not run in
+    /// time exits anyway [default: restandby; with --on-exit exit: exit, also after a handover, so that a job
+    /// never begins twice, unless there are several elections or --promote]
     #[arg(long, env = "QUORATE_ON_LOST", value_enum)]
     on_lost: Option<OnLostFlag>,
-    /// Run the command once, or give up with 75 if another candidate leads after this time [default: never]
+    /// Run the command once, or give up if another candidate leads after this time [default: never]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_duration)]
     acquire_timeout: Option<Duration>,
-    /// Exit with this code instead of 75 if another candidate leads after --acquire-timeout, like flock -E.
-    /// Missing voters, a pause and a job that was stopped keep their codes
+    /// Exit with this code if another candidate leads after --acquire-timeout, like flock -E. With --once, 0 lets
+    /// a run be skipped behind an earlier one. Missing voters, a pause and a job that was stopped keep their codes
     #[arg(long, requires = "gives_up", value_name = "CODE")]
     conflict_exit_code: Option<u8>,
     #[arg(
@@ -88,7 +88,7 @@ pub(super) struct ExecArguments {
     #[arg(env = "QUORATE_HOLD_AT_MOST")]
     hold_at_most: Option<Duration>,
     /// After the command has ended by itself, keep the lease for up to this time while processes that it has
-    /// started finish. Then stop them, with a warning. A job then exits with 75, unless they are daemons
+    /// started finish. Then stop them, with a warning. A job then counts as cut off, unless they are daemons
     /// [default: 30s for a job; 1s for a service, and as process 1 of a container]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_duration)]
     #[arg(env = "QUORATE_CHILDREN_TIMEOUT")]
@@ -106,7 +106,8 @@ pub(super) struct ExecArguments {
     limit: usize,
     /// Run the command in a PID namespace of its own, so that the kernel kills all of its processes at once;
     /// auto: if one can be made, shows no more of /proc than this process sees, and no probe or hook is a
-    /// command. In a namespace the command cannot see or signal other processes of the host [default: auto]
+    /// command. In a namespace the command cannot see or signal other processes of the host [default: auto;
+    /// for a job with --acquire-timeout or --once: never]
     #[arg(long, env = "QUORATE_PID_NAMESPACE", value_enum)]
     pid_namespace: Option<Namespace>,
     #[command(flatten)]
@@ -189,10 +190,10 @@ Examples:
   quorate exec --config quorate.yaml --health-start-period 2m \\
     --health-http http://localhost:8080/healthz -- ./worker
 
---once sets these defaults, and each flag overrides its own: --conflict-exit-code 0 --on-exit exit \
+--once sets these defaults, and each flag overrides its own: --on-exit exit \
 --hold-at-least 30s --pid-namespace never --listen 127.0.0.1:0 --log-level warn. \
-A host that starts after both the job and \
-the hold have ended runs the job again (docs/hosts/cron.md).
+A host that starts in a later minute, after both the job and \
+the hold have ended, runs the job again (docs/hosts/cron.md).
 
 A line with --once or --acquire-timeout ignores the variables of a service, such as QUORATE_ON_EXIT: only those under \
 \"Configuration\" count. So does a line with --on-exit exit whose --election differs from QUORATE_ELECTION.
@@ -205,9 +206,8 @@ else can lead. SIGTERM stops the command within timing.drainTimeout, and then re
 the other signals, and what can survive.
 
 A command that ends by itself is run again, after its leader has handed over. With --on-exit exit, which \
---acquire-timeout and --once imply, and after SIGTERM, exec exits with the command's code (124: stopped by --hold-at-most, 125: Quorate's launcher failed, 126: cannot be run, 127: not found, 128 + n: by signal n). It \
-exits with 75 if it was not elected in time, leadership was lost or a job was cut off, and with 69 if no quorum of voters responded in \
-that time.";
+--acquire-timeout and --once imply, and after SIGTERM, exec exits with the command's code. docs/reference/exec.md has the \
+exit codes for a job that never began, or that Quorate stopped.";
 
 pub(super) fn execute(
     arguments: &mut ExecArguments,

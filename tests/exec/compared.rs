@@ -190,7 +190,7 @@ fn with_intended_differences(row: Row, mut outcome: Outcome) -> Outcome {
         outcome.finished.remove("task");
     }
     if row.kind == Kind::Job && row.end != StopCause::Sigterm {
-        outcome.code = 75;
+        outcome.code = 124;
     }
     outcome
 }

@@ -138,7 +138,7 @@ fn interrupted_job_never_starts_twice() {
         }
 
         let (code, log) = job.wait_for_exit();
-        assert_eq!((code, count(&log, "the job was stopped")), (Some(75), 1), "{cause}: {log}");
+        assert_eq!((code, count(&log, "the job was stopped")), (Some(124), 1), "{cause}: {log}");
         assert_eq!(fixture.read_file("runs"), "begun\n", "{cause}");
     }
 }
@@ -206,7 +206,7 @@ fn conflict_exit_code_applies_only_when_other_host_leads() {
     assert_eq!(fixture.exec("second", &options, LONG_JOB).wait_for_exit().0, Some(0));
 
     fixture.run_cli(&["pause", "--for=1h"]);
-    assert_eq!(first.wait_for_exit().0, Some(75), "it was cut off");
+    assert_eq!(first.wait_for_exit().0, Some(124), "it was cut off");
     assert_eq!(fixture.exec("second", &options, LONG_JOB).wait_for_exit().0, Some(75), "in a pause");
     assert_eq!(end_reasons(&fixture), ["pause"]);
 
@@ -230,7 +230,7 @@ fn interrupted_job_does_not_get_conflict_exit_code() {
     // The process may end before it responds.
     drop(ureq::post(format!("http://{}/resign?forMs=60000", job.address)).send_empty());
     let (code, log) = job.wait_for_exit();
-    assert_eq!((code, count(&log, "not elected: another candidate leads")), (Some(75), 1), "{log}");
+    assert_eq!((code, count(&log, "not elected: another candidate leads")), (Some(124), 1), "{log}");
 }
 
 #[test]
@@ -282,7 +282,7 @@ fn job_without_acquire_timeout_does_not_begin_twice() {
         }
         let (code, log) = job.wait_for_exit();
         fixture.voters.resume(0..2);
-        assert_eq!((code, fixture.read_file("runs").as_str()), (Some(75), "begun\n"), "{log}");
+        assert_eq!((code, fixture.read_file("runs").as_str()), (Some(124), "begun\n"), "{log}");
     }
 }
 

@@ -50,6 +50,9 @@ fn job_leaving_daemon_warns_and_is_recorded_as_interrupted() {
                 .exec("one", &[&JOB, &isolation, limit].concat(), "setsid sleep 600 &")
                 .wait_for_exit();
             assert!(code == Some(0) && log_lines(&log, WARNING)[0]["level"] == "WARN", "{log}");
+            let warning = &log_lines(&log, WARNING)[0];
+            assert!(warning["processes"].as_str().unwrap().starts_with("sleep (PID "), "{warning}");
+            assert!(warning["remedy"].as_str().unwrap().contains("service manager"), "{warning}");
             assert!(fixture.work_processes("one").is_empty());
             let history = fixture.run_cli(&["history"]);
             assert!(history.contains("  interrupted (exit code 0, cut off: children)  "), "{history}");
@@ -59,14 +62,14 @@ fn job_leaving_daemon_warns_and_is_recorded_as_interrupted() {
 
 #[test]
 #[ignore = "tier 2"]
-fn job_whose_background_step_is_cut_off_exits_75() {
+fn job_whose_background_step_is_cut_off_exits_124() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
         for (limit, line, expected) in [
-            ("--children-timeout=200ms", "sleep 600 &", (75, "interrupted (cut off: children)")),
+            ("--children-timeout=200ms", "sleep 600 &", (124, "interrupted (cut off: children)")),
             // `timeout` leaves the command's process group.
-            ("--children-timeout=1s", "timeout 600 sleep 600 &", (75, "interrupted (cut off: children)")),
-            ("--hold-at-most=2s", "sleep 600 &", (75, "interrupted (cut off: children)")),
+            ("--children-timeout=1s", "timeout 600 sleep 600 &", (124, "interrupted (cut off: children)")),
+            ("--hold-at-most=2s", "sleep 600 &", (124, "interrupted (cut off: children)")),
             (
                 "--children-timeout=200ms",
                 "sleep 600 & exit 3",
@@ -87,7 +90,7 @@ fn job_whose_background_step_is_cut_off_exits_75() {
 
 #[test]
 #[ignore = "tier 2"]
-fn job_whose_background_step_is_stopped_for_forwarded_signal_exits_75() {
+fn job_whose_background_step_is_stopped_for_forwarded_signal_exits_124() {
     let fixture = ExecFixture::new(LONG_TTL);
     let line =
         "trap 'touch reloaded' HUP; touch armed; until test -e reloaded; do sleep 0.05; done; sleep 600 &";
@@ -95,7 +98,7 @@ fn job_whose_background_step_is_stopped_for_forwarded_signal_exits_75() {
     fixture.wait_for_file("armed");
     job.signal(Signal::SIGHUP);
     let (code, log) = job.wait_for_exit();
-    assert_eq!(code, Some(75), "{log}");
+    assert_eq!(code, Some(124), "{log}");
 }
 
 #[test]
@@ -153,7 +156,7 @@ fn pause_or_signal_ends_wait_for_children() {
             None => drop(fixture.run_cli(&["pause", "--for=1h"])),
         }
         let (code, log) = job.wait_for_exit();
-        assert_eq!((code, count(&log, WARNING), count(&log, "released")), (Some(75), 1, 1), "{log}");
+        assert_eq!((code, count(&log, WARNING), count(&log, "released")), (Some(124), 1, 1), "{log}");
         assert_eq!(fixture.history()[0]["cutOff"], "children");
     }
 }
@@ -175,7 +178,7 @@ fn leftover_children_die_within_lease() {
 
 #[test]
 #[ignore = "tier 2"]
-fn cron_job_exits_75_when_lease_end_interrupts_children() {
+fn cron_job_exits_124_when_lease_end_interrupts_children() {
     for is_paused in [true, false] {
         let fixture =
             if is_paused { ExecFixture::new(LONG_TTL) } else { ExecFixture::with_wide_fence_margin() };
@@ -188,7 +191,7 @@ fn cron_job_exits_75_when_lease_end_interrupts_children() {
         }
         let (code, log) = job.wait_for_exit();
         fixture.voters.resume(0..2);
-        assert_eq!((code, count(&log, WARNING)), (Some(75), 1), "{log}");
+        assert_eq!((code, count(&log, WARNING)), (Some(124), 1), "{log}");
     }
 }
 

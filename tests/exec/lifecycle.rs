@@ -179,8 +179,9 @@ fn failed_probe_or_hook_fails_job_without_rerun() {
         let options = ["--on-exit=exit", "--on-lost=exit", flag, &failing];
         let (code, log) =
             fixture.launch("one", &options, WORK_SCRIPT).election(election).start().wait_for_exit();
-        // The signal may come before the shell has set its trap.
-        assert!(matches!(code, Some(1 | 143)), "{flag}: {code:?} {log}");
+        // The command of a set is no job. Its signal may come before the shell has set its trap.
+        let expected: &[_] = if election == "orders" { &[124] } else { &[1, 143] };
+        assert!(expected.contains(&code.unwrap()), "{flag}: {code:?} {log}");
         assert!(election != "orders" || count(&log, "command started") == 1, "{log}");
     }
 }

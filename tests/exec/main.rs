@@ -17,6 +17,7 @@ mod harness;
 mod health;
 mod health_readiness;
 mod host;
+mod job_codes;
 mod jobs;
 mod leftovers;
 mod lifecycle;

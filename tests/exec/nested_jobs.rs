@@ -82,5 +82,5 @@ fn job_ignores_on_lost_of_service() {
     let job = job.environment("QUORATE_ON_LOST", "restandby").start();
     job.wait_for_log("command started");
     fixture.voters.stop(0..2);
-    assert_eq!(job.wait_for_exit().0, Some(75));
+    assert_eq!(job.wait_for_exit().0, Some(124));
 }

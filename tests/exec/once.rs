@@ -78,7 +78,7 @@ fn once_exits_nonzero_on_interruption_pause_or_lost_quorum() {
     let first = fixture.exec("first", &["--once"], LONG_JOB);
     fixture.wait_for_file("runs");
     fixture.run_cli(&["pause", "--for=1h"]);
-    assert_eq!(first.wait_for_exit().0, Some(75), "it was cut off");
+    assert_eq!(first.wait_for_exit().0, Some(124), "it was cut off");
     assert_eq!(fixture.exec("second", &["--once"], SHORT_JOB).wait_for_exit().0, Some(75), "in a pause");
     fixture.ttl = TTL;
     fixture.voters.stop(0..2);
@@ -318,4 +318,87 @@ fn crashed_job_runs_again_on_another_host() {
     let again =
         again.wrapped_in("unshare", &["--mount", "sh", "-c", other_host, &fixture.file("boot_id")]).start();
     again.wait_for_log("command started");
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn pod_behind_job_of_earlier_minute_exits_75_unless_its_retry_would_repeat_run() {
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    // The names of these pods lack that of their Job, so only the history has it.
+    let (earlier, today) = (scheduled_job(1), scheduled_job(0));
+    let _hanging = pod_of(&fixture, &earlier, "a", "east-1", LONG_JOB).start();
+    eventually("the history has the run", || !fixture.history().is_empty());
+    for (job, expected) in [(today.as_str(), 75), (&earlier, 0), ("report", 0)] {
+        let (code, log) = pod_of(&fixture, job, "b", "west", SHORT_JOB).start().wait_for_exit();
+        let hints = count(&log, "exiting with 75: no host does this run");
+        assert_eq!((code, hints), (Some(expected), usize::from(expected == 75)), "{job}: {log}");
+    }
+    let on_purpose = pod_of(&fixture, &today, "b", "west", SHORT_JOB).flag("--conflict-exit-code", "0");
+    assert_eq!(on_purpose.start().wait_for_exit().0, Some(0));
+    assert_eq!(fixture.read_file("runs"), "ran\n");
+}
+
+#[test]
+fn nested_once_on_name_of_its_parent_exits_75() {
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let voters: Vec<_> =
+        fixture.voters.urls().iter().map(|(name, url)| format!("--voter={name}={url}")).collect();
+    let inner = format!("'{PROGRAM}' exec {} --ttl=2m --once -- touch ran", voters.join(" "));
+    let (code, log) = fixture.exec("outer", &["--once", "--hold-at-least=0"], &inner).wait_for_exit();
+    assert!(code == Some(75) && !fixture.path("ran").exists(), "{log}");
+}
+
+/// Runs `first` to its end, and releases the lease. Returns the exit code of `second`, which starts in the same
+/// minute, whether it has run the job, and its log.
+fn start_in_same_minute(
+    first: impl Fn(&ExecFixture),
+    second: (&str, &[&str]),
+) -> (Option<i32>, bool, String) {
+    let minute = || quorate_host::clock::now().wall_us / 60_000_000;
+    loop {
+        let fixture = ExecFixture::new(VERY_LONG_TTL);
+        let began = minute();
+        first(&fixture);
+        // `--hold-at-most` shortens the default hold.
+        let options = [&["--once", "--hold-at-most=2s"], second.1].concat();
+        let (code, log) = fixture.exec(second.0, &options, "true").wait_for_exit();
+        if minute() == began {
+            return (code, count(&log, "command started") == 1, log);
+        }
+    }
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn host_skips_run_that_another_has_begun_in_same_minute() {
+    for (line, second, expected) in [
+        ("true", ("second", &[][..]), (Some(0), false)),
+        ("exit 7", ("second", &[]), (Some(0), false)),
+        ("exit 7", ("second", &["--on-failure=exit"]), (Some(0), true)),
+        ("exec sleep 600", ("second", &[]), (Some(75), false)),
+        ("true", ("first", &[]), (Some(0), true)),
+        ("true", ("second", &["--hold-at-least=1s"]), (Some(0), true)),
+    ] {
+        let first = |fixture: &ExecFixture| {
+            fixture.exec("first", &["--once", "--hold-at-most=2s"], line).wait_for_exit();
+        };
+        let (code, has_run, log) = start_in_same_minute(first, second);
+        assert_eq!((code, has_run), expected, "{line} {second:?}: {log}");
+    }
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn host_runs_job_silently_if_history_is_unreadable() {
+    let first = |fixture: &ExecFixture| {
+        fixture.exec("first", &["--once", "--hold-at-most=2s"], "true").wait_for_exit();
+        for server in &fixture.voters.servers {
+            for key in server.command(&["KEYS", "*:history:*"]).unwrap().lines() {
+                server.command(&["SET", key, "not a hash"]).unwrap();
+            }
+        }
+    };
+    let (code, has_run, log) = start_in_same_minute(first, ("second", &[]));
+    let before_start = log.split("command started").next().unwrap();
+    assert!(code == Some(0) && has_run && !before_start.contains("WARN"), "{log}");
 }

@@ -162,7 +162,7 @@ fn job_leaving_unkillable_daemon_keeps_exit_code_and_minimum_hold() {
         return;
     }
     // The last is no daemon, and so is a part of the job.
-    for (wrapper, own_code, expected) in [(&CONTAINER[..], 7, 7), (&[], 7, 7), (&[], 0, 75)] {
+    for (wrapper, own_code, expected) in [(&CONTAINER[..], 7, 7), (&[], 7, 7), (&[], 0, 124)] {
         let fixture = ExecFixture::new(LONG_TTL);
         let options = ["--acquire-timeout=0", "--on-exit=exit", "--children-timeout=0", "--hold-at-least=3s"];
         let line =

@@ -83,11 +83,15 @@ fn helper_that_cannot_be_found_keeps_lease_until_exec_gives_up() {
     let agent = launch.environment("QUORATE_TIMING_DRAIN_TIMEOUT", "300ms").start();
     let _helper = Helper::wait(&fixture);
     agent.signal(Signal::SIGTERM);
-    let survivors = agent.wait_for_log("the lease is not released until they do");
+    let survivors = agent.wait_for_log("killed processes have not exited yet");
     assert!(survivors[0]["remedy"].as_str().unwrap().contains("/proc"), "{survivors:?}");
 
     fixture.voters.stop(0..2);
     let (code, log) = agent.wait_for_exit();
     fixture.voters.resume(0..2);
-    assert_eq!((code, count(&log, "cannot be found"), count(&log, "releasing")), (Some(75), 1, 0), "{log}");
+    assert_eq!(
+        (code, count(&log, "processes of the command cannot be found"), count(&log, "releasing")),
+        (Some(75), 1, 0),
+        "{log}"
+    );
 }

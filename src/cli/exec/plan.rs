@@ -12,14 +12,14 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use quorate_agent::OnPortInUse;
 use quorate_agent::exec::{CrashReleaseObstacle, Elections, ExecPlan, PortRules, StartLog, Work};
-use quorate_agent::{Exit, OnPortInUse};
 use quorate_config::{Config, Readiness, once};
 use quorate_proto::LeasePolicy;
 use quorate_steering::churn::revision_in_pod_name;
 use quorate_steering::{InCluster, Revision, TrialTimeout, WorkPolicy};
 use quorate_supervisor::gate::health::HealthCheck;
-use quorate_supervisor::gate::runner::{Acquire, OnExit, OnLost, RunKind, RunRules};
+use quorate_supervisor::gate::runner::{Acquire, OnConflict, OnExit, OnLost, RunKind, RunRules};
 use quorate_supervisor::isolation::PidNamespace;
 
 use super::{
@@ -47,8 +47,8 @@ pub(super) fn decide(
         1 => Elections::One,
         limit => Elections::Slots(limit),
     };
-    let work = work(options);
     let rules = run_rules(options, elections, is_process_one);
+    let work = work(options, rules.kind);
     conflicts::check(options, &rules, config)?;
 
     let owns_settings = owner == SettingsOwner::Command;
@@ -69,9 +69,6 @@ pub(super) fn decide(
         revision: config.revision.clone().or_else(pod_revision),
         reads_job_name: owner == SettingsOwner::Pod && matches!(rules.acquire, Acquire::Once { .. }),
         termination_log: options.rollout.termination_log.clone(),
-        // A job succeeds only if its command does. A service succeeds if it was asked to stop.
-        exit_on_shutdown: if exits && !is_set { Exit::NotElected } else { Exit::Success },
-        conflict_exit_code: options.conflict_exit_code.or(options.once.then_some(0)),
         // The backoff would outlast the wait that the line allows.
         crash_count_dir: options.state_dir.clone().filter(|_| rules.exits_on_failure && !gives_up(options)),
         release_after_crash: release_after_crash(options, &work, &rules, elections, config),
@@ -109,12 +106,13 @@ fn revision(options: &ExecArguments) -> Option<String> {
     options.rollout.revision.clone().filter(|name| !name.is_empty())
 }
 
-fn work(options: &ExecArguments) -> Work {
+fn work(options: &ExecArguments, kind: RunKind) -> Work {
     Work {
         command: options.command.clone(),
         stop_signal: options.stop_signal,
         pid_namespace: match options.pid_namespace {
-            None if options.once => PidNamespace::Never,
+            // Such a script stands in for one under `flock`, and may signal the host's daemons.
+            None if options.once || kind.is_job() && gives_up(options) => PidNamespace::Never,
             None | Some(Namespace::Auto) => PidNamespace::Auto,
             Some(Namespace::Always) => PidNamespace::Always,
             Some(Namespace::Never) => PidNamespace::Never,
@@ -177,6 +175,13 @@ fn run_rules(options: &ExecArguments, elections: Elections, is_process_one: bool
             None => Acquire::Within(Duration::ZERO),
         },
         kind,
+        on_conflict: match options.conflict_exit_code {
+            Some(code) => OnConflict::Code(code),
+            None if options.once => OnConflict::Skip,
+            None => OnConflict::Fail,
+        },
+        // If `exec` exits with its one command, it succeeds only if that does.
+        is_shutdown_success: kind.on_exit() != OnExit::Exit || elections == Elections::Set,
         exits_on_failure,
         hold_at_least: options.hold_at_least.unwrap_or(default_hold),
         // Holding the lease after a failure would use up the time that a Job has for its retries.

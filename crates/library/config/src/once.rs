@@ -21,13 +21,13 @@ const MAX_SCHEDULE_AGE_MINUTES: u64 = 30 * 24 * 60;
 /// How far the clock of a node may be behind the clock that started the Job.
 const MAX_CLOCK_LAG_MINUTES: u64 = 60;
 
-/// Whether a `CronJob` has named this Job, by appending the scheduled time in minutes since 1970. People give
+/// When a Job was due, in minutes since 1970, if a `CronJob` has named it by appending that number. People give
 /// other numbers to Jobs, and may use those again.
 #[must_use]
-pub fn is_scheduled(job: &str, now_wall_us: u64) -> bool {
+pub fn due_minute(job: &str, now_wall_us: u64) -> Option<u64> {
     let now = Duration::from_micros(now_wall_us).as_secs() / 60;
     let recent = now.saturating_sub(MAX_SCHEDULE_AGE_MINUTES)..=now + MAX_CLOCK_LAG_MINUTES;
-    job.rsplit_once('-').and_then(|(_, number)| number.parse().ok()).is_some_and(|due| recent.contains(&due))
+    job.rsplit_once('-')?.1.parse().ok().filter(|due| recent.contains(due))
 }
 
 /// The default of `--hold-at-least`, capped at `--hold-at-most`.

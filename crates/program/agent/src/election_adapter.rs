@@ -58,7 +58,7 @@ impl LocalElection {
     /// Records that the election runs this command. To be called before the election begins.
     pub(crate) fn register_command(&self, plan: &CommandPlan) {
         self.handle.report(WorkEvent::CommandExpected);
-        if reads_history_first(&self.handle) {
+        if reads_history_first(&self.handle, plan.rules.acquire) {
             self.control.stop_campaigning();
         }
         plan.initial_reports().for_each(|report| self.report(report));

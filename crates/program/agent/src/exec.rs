@@ -11,6 +11,7 @@ mod job;
 mod other_runs;
 mod outcome;
 mod plan;
+mod schedule;
 mod slots;
 mod termination_log;
 
@@ -22,7 +23,7 @@ use nix::sys::signal::Signal;
 use quorate_config::LoadedConfig;
 use quorate_supervisor::crash_loop::CrashLoop;
 use quorate_supervisor::gate::health::HealthCheck;
-use quorate_supervisor::gate::runner::FORWARDED_SIGNALS;
+use quorate_supervisor::gate::runner::{ExecOutcome, FORWARDED_SIGNALS, StopCause};
 use quorate_supervisor::guardian::StopSignals;
 use quorate_supervisor::{executable, isolation, processes, protections};
 
@@ -30,8 +31,8 @@ pub use self::acquire::{Contender, wait_for_acquire_failure};
 pub use self::ballot_file::CrashReleaseObstacle;
 pub use self::child::ChildArguments;
 use self::extension::SingleCommand;
-pub(crate) use self::other_runs::reads_history_first;
-use self::outcome::ExitPolicy;
+pub use self::other_runs::reads_history_first;
+use self::outcome::{ExitPolicy, LastLine};
 use self::plan::watchdog;
 pub use self::plan::{Elections, ExecPlan, PortRules, StartLog, Work};
 use crate::{
@@ -63,6 +64,8 @@ pub fn run(loaded: LoadedConfig, plan: &ExecPlan, supervision: Supervision) -> a
         return process_split::run_guardian(
             &loaded.config,
             StopSignals { kinds: &stop_signals(), container_runtime_signals },
+            // The guardian cannot know how far a job has come.
+            plan.rules.exit_code(ExecOutcome::Stopped(StopCause::Breakdown)),
         );
     }
 
@@ -97,8 +100,9 @@ pub fn run(loaded: LoadedConfig, plan: &ExecPlan, supervision: Supervision) -> a
 
     let is_set = plan.elections == Elections::Set;
     let mut elections = None;
+    let last_line = LastLine::default();
     let exit = campaign(&config, port, stops, options, |CampaignContext { address, directory, shutdown }| {
-        elections = Some(directory);
+        elections = Some(directory.clone());
         let crash_loop = plan.crash_count_dir.as_deref().map(CrashLoop::load);
         let crash_loop = crash_loop.inspect(|crashes| crashes.log_initial_delay(&config.election));
         let first_pause = crash_loop.as_ref().map_or(Duration::ZERO, CrashLoop::first_pause);
@@ -107,11 +111,8 @@ pub fn run(loaded: LoadedConfig, plan: &ExecPlan, supervision: Supervision) -> a
         let nice = if is_set { 0 } else { processes::raise_priority() };
 
         let command = plan.command_plan(&config, isolation, address, nice, first_pause);
-        let policy = ExitPolicy {
-            on_shutdown: plan.exit_on_shutdown,
-            conflict_code: plan.conflict_exit_code,
-            crash_loop,
-        };
+        let policy =
+            ExitPolicy { rules: plan.rules, crash_loop, elections: directory, last_line: last_line.clone() };
         if is_set {
             return extension::for_set(command, policy, &config, shutdown);
         }
@@ -126,6 +127,7 @@ pub fn run(loaded: LoadedConfig, plan: &ExecPlan, supervision: Supervision) -> a
     if let Some(directory) = elections {
         termination_log::write_revision_failure(&directory, plan.termination_log.as_deref());
     }
+    last_line.log(&config.election);
     exit
 }
 

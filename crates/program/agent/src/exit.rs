@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use quorate_supervisor::executable::NotRunnable;
+use quorate_supervisor::guardian::code;
 
 /// How a command ended, as an exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,7 +14,7 @@ pub enum Exit {
     Failed,
     /// The command line is invalid: 2.
     Usage,
-    /// The configuration is invalid: 64 (`EX_CONFIG` would be 78; linkerd uses 64).
+    /// The configuration is invalid: 64.
     Configuration,
     /// No quorum of voters where one is needed: 69.
     NoQuorum,
@@ -21,7 +22,7 @@ pub enum Exit {
     Bug,
     /// Not elected in time, or leadership lost: 75.
     NotElected,
-    /// The exit code of the command that `exec` ran.
+    /// The exit code of `exec`, which may be that of its command.
     Command(u8),
 }
 
@@ -52,10 +53,10 @@ impl From<Exit> for ExitCode {
             Exit::Success => 0,
             Exit::Failed => 1,
             Exit::Usage => 2,
-            Exit::Configuration => 64,
-            Exit::NoQuorum => 69,
+            Exit::Configuration => code::CONFIGURATION,
+            Exit::NoQuorum => code::NO_QUORUM,
             Exit::Bug => 70,
-            Exit::NotElected => 75,
+            Exit::NotElected => code::NOT_ELECTED,
             Exit::Command(code) => code,
         })
     }

@@ -8,7 +8,9 @@ use anyhow::Context;
 use nix::sys::signal::Signal;
 use quorate_config::{Config, Log};
 use quorate_host::files;
-use quorate_supervisor::guardian::{self, DeadlineSender, Guarded, Scope, StopSignalSource, StopSignals};
+use quorate_supervisor::guardian::{
+    self, DeadlineSender, Guarded, Scope, StopSignalSource, StopSignals, code,
+};
 use quorate_supervisor::processes;
 use serde_json::Value;
 
@@ -62,25 +64,34 @@ pub fn stop_signals() -> Vec<Signal> {
 }
 
 /// Runs the same command line in a child process, which the signals `stops` shut down gracefully. Returns the
-/// child's exit code once the child and its descendants have exited.
-pub(crate) fn run_guardian(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<Exit> {
-    let ended = guard_elector(config.log, &config.election, stops, Scope::Program)?;
+/// child's exit code once the child and its descendants have exited, or `breakdown_code` if the child was
+/// killed, or the work cannot be.
+pub(crate) fn run_guardian(
+    config: &Config,
+    stops: StopSignals<'_>,
+    breakdown_code: u8,
+) -> anyhow::Result<Exit> {
+    let ended = guard_elector(config.log, &config.election, stops, Scope::Program, breakdown_code)?;
     if let (None, Some(path)) = (ended, &config.status_file) {
         remove_stale_status_file(path, config);
     }
-    Ok(ended.unwrap_or(Exit::NotElected))
+    Ok(ended.unwrap_or(Exit::Command(breakdown_code)))
 }
 
-/// Like [`run_guardian`], without a configuration. Returns `None` if the child process was killed by SIGKILL.
+/// Like [`run_guardian`], without a configuration. Returns `None` if the child process was killed.
 pub(crate) fn guard_elector(
     log: Log,
     election: &str,
     stops: StopSignals<'_>,
     scope: Scope,
+    breakdown_code: u8,
 ) -> anyhow::Result<Option<Exit>> {
     telemetry::init_without_threads(log)?;
-    let ended = guardian::guard(stops, scope).context("cannot start the elector process")?;
-    if ended.signal != Some(Signal::SIGKILL) {
+    let ended = guardian::guard(stops, scope, breakdown_code).context("cannot start the elector process")?;
+    // A script would take 128 + n for the job's own code.
+    let is_killed =
+        ended.signal.is_some_and(|signal| signal == Signal::SIGKILL || breakdown_code == code::JOB_STOPPED);
+    if !is_killed {
         return Ok(Some(Exit::Command(ended.code)));
     }
     tracing::error!(

@@ -83,6 +83,7 @@ pub fn run(
         return process_split::run_guardian(
             &loaded.config,
             StopSignals { kinds: &stop_signals(), container_runtime_signals: &[] },
+            quorate_supervisor::guardian::code::NOT_ELECTED,
         );
     }
 

@@ -47,8 +47,17 @@ pub use stop_signals::{StopListener, StopSignalSource, StopSignals};
 /// The variable in which Quorate's own processes pass on arguments with passwords. No command inherits it.
 pub const HIDDEN_ARGUMENTS_VARIABLE: &str = "__QUORATE_HIDDEN_ARGUMENTS";
 
-/// Exit codes of a wrapper that failed, as env(1), nohup(1) and container engines use them.
+/// The exit codes that `exec` gives in place of its command's. Those from 124 on are as in timeout(1), env(1)
+/// and container engines.
 pub mod code {
+    /// The configuration is invalid (`EX_CONFIG` would be 78; linkerd uses 64).
+    pub const CONFIGURATION: u8 = 64;
+    /// No quorum of voters responds (`EX_UNAVAILABLE`).
+    pub const NO_QUORUM: u8 = 69;
+    /// The candidate was not elected, or a service has lost its lease (`EX_TEMPFAIL`).
+    pub const NOT_ELECTED: u8 = 75;
+    /// Quorate has stopped a job, or `--hold-at-most` has stopped any command.
+    pub const JOB_STOPPED: u8 = 124;
     /// The wrapper itself failed.
     pub const WRAPPER_FAILED: u8 = 125;
     /// The command exists and cannot be run.
@@ -71,13 +80,13 @@ pub enum Scope {
 
 /// Starts the elector (the child process that campaigns and runs the work) with the same command line, and
 /// supervises it. Returns the elector's exit status once all its descendants have exited. Exits the program
-/// if killing them is not permitted. `stops` are the signals that shut the elector down gracefully. Must be
-/// called before there is a second thread.
+/// if killing them is not permitted, with `breakdown_code` unless the elector has provided one. `stops` are the
+/// signals that shut the elector down gracefully. Must be called before there is a second thread.
 ///
 /// # Errors
 ///
 /// The system refuses a process or a descriptor.
-pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
+pub fn guard(stops: StopSignals<'_>, scope: Scope, breakdown_code: u8) -> io::Result<ProcessExit> {
     set_process_name(processes::GUARDIAN_NAME);
     if pid_offset::is_new_pid_namespace() {
         pid_offset::randomize_next_pid();
@@ -89,7 +98,7 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
     processes::stop_ignoring_signal(Signal::SIGCHLD)?;
     processes::stop_ignoring_signal(Signal::SIGTERM)?;
 
-    let mut supervisor = Supervisor::new()?;
+    let mut supervisor = Supervisor::new()?.with_breakdown_code(breakdown_code);
     let (mut deadline, pipe) = DeadlineReceiver::new()?;
     let (mut stops, stops_pipe) = StopSignalForwarder::new(stops)?;
     let mut elector = role::elector_command(pipe.as_raw_fd(), stops_pipe.as_raw_fd());

@@ -5,17 +5,18 @@ use std::time::Duration;
 
 use quorate_config::once;
 use quorate_host::clock;
-use quorate_proto::{Now, Term, whole_ms};
+use quorate_proto::{Now, whole_ms};
 use quorate_redis::object_name;
 use quorate_runtime::{
-    CandidateControl, ElectionHandle, ElectionView, HELD_ON_FORMER_SERVER, InertReason, Phase, Snapshot,
-    VoterStanding, VoterStatus, Wait,
+    CandidateControl, ElectionHandle, ElectionView, HELD_ON_FORMER_SERVER, InertReason, Leader, Phase,
+    Snapshot, VoterStanding, VoterStatus, Wait,
 };
 use quorate_steering::Node;
 use quorate_supervisor::gate::runner::{Acquire, NotElectedReason, OuterLeases};
 use tokio::runtime::Handle;
 
 use super::other_runs::DuplicateRunDetector;
+use super::schedule::Holder;
 
 /// The interval between checks whether an outer `exec` holds the lease.
 const OUTER_LEASE_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -30,10 +31,6 @@ const RETRY_ESTIMATE_TIMEOUT: Duration = Duration::from_millis(250);
 /// How many TTLs past its timeout a candidate waits for a clear result. By then new voters can vote, and the
 /// lease of a crashed leader has expired, whichever Quorate version it ran.
 const MAX_EXTRA_WAIT_TTLS: u32 = 5;
-
-/// The maximum age of a leadership that counts as the same scheduled run of a job, even with a long
-/// `--hold-at-least`. Cron starts a job at most once a minute, and a host may be some seconds late.
-const MAX_TERM_AGE_FOR_SAME_JOB_RUN: Duration = Duration::from_secs(50);
 
 /// How long `--once` waits for a quorum, capped at two TTLs. Matches the wait for new voters, and is well
 /// below the default `--hold-at-least`.
@@ -96,16 +93,23 @@ pub async fn wait_for_acquire_failure(
 
     if is_nested && let Some(first) = slots.first() {
         OuterLeases::log_refusal(&first.candidate_info().election);
-        // An enclosing `exec` holds the lease, so waiting is pointless. If there is a timeout, report what
-        // its expiry would report.
-        return if acquire == Acquire::Forever { NotElectedReason::Itself } else { NotElectedReason::Holder };
+        return NotElectedReason::Itself;
     }
 
-    let mut obstacles = zip(&slots, zip(waits, &others)).map(|(handle, (wait, others))| {
+    let obstacles = zip(&slots, zip(waits, &others)).map(|(handle, (wait, others))| {
         report_reservation(handle, others, acquire)
-            .unwrap_or_else(|| report_not_elected(handle, others, wait, started_at.wall_us, hold))
+            .unwrap_or_else(|| report_not_elected(handle, others, wait))
     });
-    obstacles.find(|obstacle| *obstacle != NotElectedReason::Holder).unwrap_or(NotElectedReason::Holder)
+    // One slot that is held for this run suffices, unless nobody is known to hold another slot.
+    let mut reason = NotElectedReason::EarlierRun;
+    for obstacle in obstacles {
+        match obstacle {
+            NotElectedReason::EarlierRun => {}
+            NotElectedReason::Holder => reason = obstacle,
+            _ => return obstacle,
+        }
+    }
+    reason
 }
 
 /// How long to wait for another holder to release the lease.
@@ -217,8 +221,6 @@ fn report_not_elected(
     handle: &ElectionHandle,
     others: &DuplicateRunDetector,
     wait: Option<Wait>,
-    start_wall_us: u64,
-    hold: Duration,
 ) -> NotElectedReason {
     let now = clock::now();
     let view = handle.view();
@@ -226,35 +228,33 @@ fn report_not_elected(
     let other_run_obstacle =
         if snapshot.pause.is_some() { None } else { others.log_obstacle(snapshot.leader.is_some()) };
     let obstacle = other_run_obstacle.unwrap_or_else(|| log_obstacle(handle, &view, &snapshot, wait, now));
-    if obstacle == NotElectedReason::Holder
-        && !others.is_completed()
-        && let Some(leader) = snapshot.leader.as_ref().or(others.holder())
-        && let Some(age) = age_of_earlier_run(leader.term, start_wall_us, hold)
-    {
-        tracing::warn!(election = %snapshot.election, leader = leader.identity.as_deref().unwrap_or("unknown"),
-            term = leader.term, elected_ago_ms = whole_ms(age), hold_ms = whole_ms(hold),
-            "this run may be skipped on every host: the lease seems to be held for an earlier run; --hold-at-least and \
-            the job itself must be shorter than the time between two runs");
-    }
+    let holder = snapshot.leader.as_ref().or(others.holder()).filter(|_| !others.is_completed());
+    let obstacle = match holder {
+        Some(holder) if obstacle == NotElectedReason::Holder => {
+            report_run_of_holder(&snapshot.election, others, holder)
+        }
+        _ => obstacle,
+    };
     if view.has_quorum() || other_run_obstacle.is_some() { obstacle } else { NotElectedReason::NoQuorum }
 }
 
-/// How long before this process started the leader was elected; `None` if both may belong to the same
-/// scheduled run of a job.
-///
-/// A term roughly equals the Unix time of its election in milliseconds. Each host starts a job by its own
-/// clock, so a difference between the clocks cancels out. Without `--hold-at-least` the command is not a
-/// periodic job, and a long holder is nothing special.
-fn age_of_earlier_run(term: Term, start_wall_us: u64, hold: Duration) -> Option<Duration> {
-    let age = Duration::from_micros(start_wall_us).checked_sub(Duration::from_millis(term))?;
-    // With the default `--hold-at-least` of `--once`, a host may start late by that whole time without
-    // causing a warning.
-    let max_age = if hold == once::DEFAULT_HOLD_AT_LEAST {
-        hold
-    } else {
-        (hold / 2).min(MAX_TERM_AGE_FOR_SAME_JOB_RUN)
-    };
-    (!hold.is_zero() && age > max_age).then_some(age)
+/// Finds out whether the holder does an earlier run of the job, and warns if it may.
+fn report_run_of_holder(election: &str, others: &DuplicateRunDetector, holder: &Leader) -> NotElectedReason {
+    let run = others.run;
+    let Leader { identity, term, .. } = holder;
+    let holder = Holder { term: *term, identity: identity.as_deref(), job: others.job_of(*term) };
+    if run.may_be_behind(&holder) {
+        tracing::warn!(
+            election,
+            leader = holder.identity.unwrap_or("unknown"),
+            term,
+            elected_ago_ms = whole_ms(run.age_of(*term)),
+            hold_ms = whole_ms(run.hold),
+            "this run may be skipped on every host: the lease seems to be held for an earlier run; --hold-at-least and \
+            the job itself must be shorter than the time between two runs"
+        );
+    }
+    if run.is_behind(&holder) { NotElectedReason::EarlierRun } else { NotElectedReason::Holder }
 }
 
 fn voter_names(snapshot: &Snapshot, predicate: impl Fn(&VoterStatus) -> bool) -> String {
@@ -362,18 +362,5 @@ mod tests {
 
         handle.set_voter(0, voter_with_key(LeaseKey::Foreign { left: Some(TTL) }));
         assert_eq!(waiting.await, NotElectedReason::Holder);
-    }
-
-    #[test]
-    fn holder_with_old_enough_term_is_attributed_to_earlier_job_run() {
-        let is_earlier = |age_s: u64, hold_s| {
-            age_of_earlier_run(1_000_000, (1_000 + age_s) * 1_000_000, Duration::from_secs(hold_s)).is_some()
-        };
-        assert!(!is_earlier(30, 60) && is_earlier(31, 60));
-        assert!(!is_earlier(10, 20) && is_earlier(15, 20));
-        assert!(!is_earlier(30, 30) && is_earlier(31, 30));
-        assert!(!is_earlier(50, 3_600) && is_earlier(59, 3_600));
-        assert!(!is_earlier(3_600, 0), "a lock");
-        assert_eq!(age_of_earlier_run(2_000, 1_000_000, TTL), None, "a term that is ahead of the clock");
     }
 }

@@ -7,10 +7,9 @@ use std::process::Command;
 use anyhow::Context;
 use quorate_config::{Log, LogFormat, LogLevel};
 use quorate_supervisor::gate::runner::FORWARDED_SIGNALS;
-use quorate_supervisor::guardian::{self, Scope, StopSignals};
+use quorate_supervisor::guardian::{self, Scope, StopSignals, code};
 use quorate_supervisor::set;
 
-use super::outcome::ExitPolicy;
 use super::stop_signals;
 use crate::{Exit, Supervision, process_split, telemetry};
 
@@ -53,7 +52,13 @@ impl ChildArguments {
     pub fn execute(self, supervision: Supervision) -> anyhow::Result<Exit> {
         if supervision.is_unguarded() {
             let stops = StopSignals { kinds: &stop_signals(), container_runtime_signals: &[] };
-            let ended = process_split::guard_elector(self.log, &self.election, stops, Scope::CommandOfSet)?;
+            let ended = process_split::guard_elector(
+                self.log,
+                &self.election,
+                stops,
+                Scope::CommandOfSet,
+                code::NOT_ELECTED,
+            )?;
             return Ok(ended.unwrap_or(Exit::NotElected));
         }
         let socket = guardian::take_stdin().context("cannot take over the connection to the parent")?;
@@ -61,8 +66,8 @@ impl ChildArguments {
         let _log_guard = telemetry::init(self.log)?;
         let main =
             tokio::runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
-        let outcome = main.block_on(set::follow_parent(UnixStream::from(socket), stops, deadline_sender))?;
-        Ok(ExitPolicy::on_shutdown(Exit::NotElected).exit(outcome))
+        let code = main.block_on(set::follow_parent(UnixStream::from(socket), stops, deadline_sender))?;
+        Ok(Exit::Command(code))
     }
 }
 

@@ -49,7 +49,7 @@ pub(super) fn scheduled_name(identity: &str) -> Option<String> {
              `quorate inject --reuse-values` on the manifest"
         );
     }
-    name.filter(|name| once::is_scheduled(name, clock::now().wall_us))
+    name.filter(|name| once::due_minute(name, clock::now().wall_us).is_some())
 }
 
 /// Logs what a job lacks, although its user may count on it.

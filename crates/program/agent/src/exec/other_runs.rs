@@ -10,9 +10,14 @@
 //! A lease that had expired before this process began starts no such check: the operator is running a crashed
 //! job again.
 //!
+//! Timers of systemd fire at each host's own second of the minute, so the default hold may be over when the
+//! next host starts. With that hold, a host reads the history before its campaign, and skips a run that another
+//! host has begun in the same minute. The host that has begun it does not, so one host always starts the next run.
+//!
 //! The pod of a `CronJob` knows which run it is for, however late it starts. It reads the history before its
 //! campaign, and skips a run that has been completed.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -27,18 +32,27 @@ use quorate_supervisor::gate::runner::{Acquire, NotElectedReason};
 use tokio::task::JoinHandle;
 
 use super::acquire::{Contender, acquire_timeout, is_earlier_pod_of_own_job};
+use super::schedule::ScheduledRun;
 
 /// The time without a quorum that counts as an outage. Shorter delays are normal at startup.
 const MIN_QUORUM_OUTAGE: Duration = Duration::from_secs(1);
 /// The interval between reads of the history. A leader writes its entry 300 ms after its election.
 const HISTORY_READ_INTERVAL: Duration = Duration::from_millis(200);
-/// Until when after its start the pod of a `CronJob` repeats a read of the history that has failed, or that
+/// How long after the start the history is first read from voters that cannot vote yet. A lock gives them 0.1 s
+/// and some round trips to show that they are unused, and otherwise waits a TTL.
+const NEW_VOTERS_READ_DELAY: Duration = Duration::from_millis(500);
+/// Until when after its start a process repeats a first read of the history that has failed, or that
 /// lacks the end of its run. A leader writes that end just after its release.
 const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Whether the campaign must be stopped before the election begins. [`DuplicateRunDetector`] then starts it.
-pub(crate) fn reads_history_first(handle: &ElectionHandle) -> bool {
-    handle.candidate_info().job.is_some()
+/// Whether the campaign must be stopped before the election begins. The wait to be elected then starts it.
+#[must_use]
+pub fn reads_history_first(handle: &ElectionHandle, acquire: Acquire) -> bool {
+    handle.candidate_info().job.is_some() || runs_once_per_minute(acquire)
+}
+
+fn runs_once_per_minute(acquire: Acquire) -> bool {
+    matches!(acquire, Acquire::Once { has_default_hold: true, .. })
 }
 
 /// Tracks whether another host has taken the current run of the job.
@@ -46,7 +60,9 @@ pub(super) struct DuplicateRunDetector {
     contender: Contender,
     acquire: Acquire,
     started_at: Now,
-    hold: Duration,
+    pub(super) run: ScheduledRun,
+    /// The terms that the history has shown with the name of a Job.
+    jobs: BTreeMap<Term, String>,
     state: State,
     has_seen_live_lease: bool,
     /// The term of a holder whose lease a quorum has shown as expired, before any lease was seen alive.
@@ -58,7 +74,7 @@ pub(super) struct DuplicateRunDetector {
 }
 
 enum State {
-    /// The campaign has not begun, because the history may show that this pod's Job has been completed.
+    /// The campaign has not begun, because the history may show that another host has taken this run.
     ReadingHistoryFirst,
     Campaigning,
     /// The campaign is suspended until the history shows that no other host has taken this run.
@@ -80,18 +96,25 @@ enum History {
     Forbidden,
 }
 
+impl History {
+    fn tenures(&self) -> &[HistoryEntry] {
+        if let Self::Read(tenures) = self { tenures } else { &[] }
+    }
+}
+
 impl DuplicateRunDetector {
     pub(super) fn new(contender: Contender, acquire: Acquire, started_at: Now, hold: Duration) -> Self {
-        let state = if reads_history_first(&contender.handle) {
+        let state = if reads_history_first(&contender.handle, acquire) {
             State::ReadingHistoryFirst
         } else {
             State::Campaigning
         };
         Self {
+            run: ScheduledRun::new(contender.handle.candidate_info(), started_at.wall_us, hold),
+            jobs: BTreeMap::new(),
             contender,
             acquire,
             started_at,
-            hold,
             state,
             has_seen_live_lease: false,
             term_expired_at_start: None,
@@ -104,6 +127,15 @@ impl DuplicateRunDetector {
     /// The other host that has taken the current run of the job, if one is known.
     pub(super) fn holder(&self) -> Option<&Leader> {
         if let State::TakenByOther { holder, .. } = &self.state { Some(holder) } else { None }
+    }
+
+    /// The name of the Job whose pod has led in this term, if the history has shown it.
+    pub(super) fn job_of(&self, term: Term) -> Option<&str> {
+        self.jobs.get(&term).map(String::as_str)
+    }
+
+    fn is_once(&self) -> bool {
+        matches!(self.acquire, Acquire::Once { .. })
     }
 
     /// Whether the history shows that this pod's scheduled run has been completed.
@@ -148,7 +180,7 @@ impl DuplicateRunDetector {
         let may_have_leader = leader.is_some_and(|leader| self.needs_confirmation(&leader))
             || waited >= MIN_QUORUM_OUTAGE
                 && live.clone().any(|rival| rival.may_have_led && self.needs_confirmation(&rival.holder));
-        if matches!(self.acquire, Acquire::Once { .. }) && !has_quorum && waited >= MIN_QUORUM_OUTAGE {
+        if self.is_once() && !has_quorum && waited >= MIN_QUORUM_OUTAGE {
             self.suspend_campaign();
             // Discard a history read that began before the outage: it would miss runs during the outage.
             self.history_task = None;
@@ -191,8 +223,9 @@ impl DuplicateRunDetector {
 
         let is_in_doubt = matches!(self.state, State::ReadingHistoryFirst | State::Suspended { .. })
             || live.next().is_some() && !view.has_leader(now);
-        if is_in_doubt && has_quorum && self.history_task.is_none() && !now.is_before(self.next_history_read)
-        {
+        // New voters have only a moment to show that they are unused, which a read must not use up.
+        let may_read = view.has_eligible_quorum() || has_quorum && waited >= NEW_VOTERS_READ_DELAY;
+        if is_in_doubt && may_read && self.history_task.is_none() && !now.is_before(self.next_history_read) {
             self.history_task = Some(
                 self.contender.runtime.spawn(task::bind_to_process(fetch_history(self.contender.clone()))),
             );
@@ -202,7 +235,7 @@ impl DuplicateRunDetector {
     /// Whether this apparent leader must be confirmed, because it may only be a failed attempt to be elected.
     /// A holder without an address is a library's lock, which writes no history, and so counts at once.
     pub(super) fn needs_confirmation(&self, leader: &Leader) -> bool {
-        matches!(self.acquire, Acquire::Once { .. })
+        self.is_once()
             && leader.address.is_some()
             && !is_earlier_pod_of_own_job(&self.contender.handle, leader.identity.as_deref())
     }
@@ -212,19 +245,39 @@ impl DuplicateRunDetector {
         &'a self,
         history: Option<&'a History>,
     ) -> impl Iterator<Item = &'a HistoryEntry> {
-        let tenures = if let Some(History::Read(tenures)) = history { tenures.as_slice() } else { &[] };
         let own = self.contender.handle.candidate_info().job.as_deref();
-        tenures.iter().filter(move |tenure| own.is_some_and(|job| is_run_of(job, tenure)))
+        history
+            .into_iter()
+            .flat_map(History::tenures)
+            .filter(move |tenure| own.is_some_and(|job| is_run_of(job, tenure)))
     }
 
-    /// Begins the campaign, unless another read may still show a completed run.
+    /// A run that another host has begun in the minute of this start, preferably one with a known outcome.
+    fn run_in_same_minute<'a>(&self, history: &'a History) -> Option<&'a HistoryEntry> {
+        let own = self.contender.handle.candidate_info();
+        let is_own = |tenure: &HistoryEntry| tenure.identity == own.identity && tenure.cluster == own.cluster;
+        let runs = history.tenures().iter().filter(|tenure| {
+            runs_once_per_minute(self.acquire)
+                && self.run.shares_minute_with(tenure)
+                && !is_own(tenure)
+                && !self.is_retry_of(tenure)
+        });
+        runs.max_by_key(|tenure| (tenure.exit_code.is_some(), tenure.term))
+    }
+
+    /// Begins the campaign, unless another host has taken this run, or another read may still show its end.
     fn begin_campaign_after(&mut self, history: &History, waited: Duration) {
+        let other_run = self.run_in_same_minute(history);
         let is_unsettled = matches!(history, History::NoQuorum)
-            || self.runs_of_same_schedule(Some(history)).any(|run| run.ended.is_none());
+            || self.runs_of_same_schedule(Some(history)).chain(other_run).any(|run| run.ended.is_none());
         if is_unsettled && waited < FIRST_READ_TIMEOUT {
             return;
         }
-        if !matches!(history, History::Read(_)) {
+        if let Some(run) = other_run {
+            return self.skip_recorded_run(run);
+        }
+        // A host still has the hold, and cron would mail the warning after each run.
+        if !matches!(history, History::Read(_)) && self.contender.handle.candidate_info().job.is_some() {
             tracing::warn!(election = %self.contender.handle.candidate_info().election,
                 "the history cannot be read, so this pod may repeat a completed run; `quorate history` says why");
         }
@@ -243,10 +296,14 @@ impl DuplicateRunDetector {
         let history = self.history_task.as_mut()?.now_or_never()?;
         self.history_task = None;
         self.next_history_read = now.plus(HISTORY_READ_INTERVAL);
-        history.ok()
+        let history = history.ok()?;
+        self.jobs
+            .extend(history.tenures().iter().filter_map(|tenure| Some((tenure.term, tenure.job.clone()?))));
+        Some(history)
     }
 
     fn resume_or_skip_run(&mut self, history: History, rivals: &[Rival], waited: Duration) {
+        let same_minute = self.run_in_same_minute(&history).cloned();
         let last = match history {
             History::Read(tenures) => tenures.into_iter().max_by_key(|tenure| tenure.term),
             // The history may not be read, but the outage was no longer than a normal late start of a host.
@@ -272,15 +329,12 @@ impl DuplicateRunDetector {
         self.holder_missing_from_history =
             seen.filter(|rival| last.as_ref().is_none_or(|last| last.term < rival.holder.term));
 
-        match (holder_missing_from_history, last.filter(|last| self.is_this_run(last))) {
+        match (holder_missing_from_history, last.filter(|last| self.is_this_run(last)).or(same_minute)) {
             // Stay suspended until the rival's lease is renewed, released or expired.
             (Some(rival), _) if !rival.has_expired => {
                 self.state = State::Suspended { is_history_unreadable: false }
             }
-            (_, Some(run)) => {
-                let holder = HolderInfo { identity: Some(run.identity), ..HolderInfo::default() };
-                self.skip_run(holder.leading(run.term), run.exit_code.is_none());
-            }
+            (_, Some(run)) => self.skip_recorded_run(&run),
             (Some(rival), None) => self.skip_run(rival.holder.clone(), true),
             (None, None) => {
                 if let Some(rival) =
@@ -305,24 +359,33 @@ impl DuplicateRunDetector {
         has_lost_data || rival.percent_left.is_some_and(|percent| percent < 50)
     }
 
+    fn skip_recorded_run(&mut self, run: &HistoryEntry) {
+        let holder = HolderInfo { identity: Some(run.identity.clone()), ..HolderInfo::default() };
+        self.skip_run(holder.leading(run.term), run.exit_code.is_none());
+    }
+
     fn skip_run(&mut self, holder: Leader, may_be_incomplete: bool) {
         self.state = State::TakenByOther { holder: Box::new(holder), may_be_incomplete };
     }
 
     /// The start of this process minus `--hold-at-least`, in Unix milliseconds.
     fn hold_window_start_ms(&self) -> u64 {
-        (self.started_at.wall_us / 1000).saturating_sub(whole_ms(self.hold))
+        (self.started_at.wall_us / 1000).saturating_sub(whole_ms(self.run.hold))
     }
 
     /// Whether `tenure` belongs to the current run of the job: it began at most `--hold-at-least` before this
     /// process started, or lasted until that start.
     fn is_this_run(&self, tenure: &HistoryEntry) -> bool {
-        let is_retry = is_earlier_pod_of_own_job(&self.contender.handle, Some(&tenure.identity))
-            || tenure.ended == Some(Ending::Failed)
-                && matches!(self.acquire, Acquire::Once { retries_failures: true, .. });
-        !is_retry
+        !self.is_retry_of(tenure)
             && (tenure.from >= WallTime::from_micros(self.hold_window_start_ms() * 1000)
                 || tenure.to >= Some(WallTime::from_micros(self.started_at.wall_us)))
+    }
+
+    /// Whether this process is meant to repeat the run of `tenure`.
+    fn is_retry_of(&self, tenure: &HistoryEntry) -> bool {
+        is_earlier_pod_of_own_job(&self.contender.handle, Some(&tenure.identity))
+            || tenure.ended == Some(Ending::Failed)
+                && matches!(self.acquire, Acquire::Once { retries_failures: true, .. })
     }
 
     /// Logs why this process does not run the job. `None` if other runs are not the reason.

@@ -1,41 +1,77 @@
-//! Derives the exit code of `exec` from the way in which the supervision of its command ended.
+//! What `exec` does with its outcome: gives the exit code, counts a crash, and names the cause.
 
+use std::cell::Cell;
+use std::rc::Rc;
+
+use quorate_host::clock;
+use quorate_steering::Directory;
 use quorate_supervisor::crash_loop::CrashLoop;
-use quorate_supervisor::gate::runner::{ExecOutcome, NotElectedReason};
+use quorate_supervisor::gate::runner::{ExecOutcome, NotElectedReason, OnConflict, RunRules, StopCause};
 
 use crate::Exit;
 
-/// What the exit code depends on, besides the outcome.
+/// Turns the outcome into an exit.
 pub(super) struct ExitPolicy {
-    /// The exit code after a requested shutdown, if the command has provided none.
-    pub(super) on_shutdown: Exit,
-    pub(super) conflict_code: Option<u8>,
+    pub(super) rules: RunRules,
     pub(super) crash_loop: Option<CrashLoop>,
+    pub(super) elections: Directory,
+    pub(super) last_line: LastLine,
 }
 
-impl ExitPolicy {
-    /// Creates a policy without `--conflict-exit-code` and without a count of crashes.
-    pub(super) fn on_shutdown(on_shutdown: Exit) -> Self {
-        Self { on_shutdown, conflict_code: None, crash_loop: None }
-    }
+/// Why Quorate gives a job its exit code, for the last line of the log. Clones share it.
+#[derive(Clone, Default)]
+pub(super) struct LastLine(Rc<Cell<Option<String>>>);
 
+impl ExitPolicy {
     /// Maps the outcome to an exit code, and updates the crash count for the pod's next process.
     pub(super) fn exit(&self, outcome: ExecOutcome) -> Exit {
         if let Some(crash_loop) = &self.crash_loop {
-            crash_loop.save(matches!(outcome, ExecOutcome::Failed(_)));
+            crash_loop.save(matches!(
+                outcome,
+                ExecOutcome::Failed(_) | ExecOutcome::Stopped(StopCause::Unhealthy | StopCause::HoldAtMost)
+            ));
         }
-        match outcome {
-            ExecOutcome::ShutDown => self.on_shutdown,
-            ExecOutcome::Command(ended) => Exit::Command(ended.code),
-            ExecOutcome::Failed(code) => Exit::Command(code),
-            ExecOutcome::NotElected(NotElectedReason::Holder) => {
-                self.conflict_code.map_or(Exit::NotElected, Exit::Command)
+        let code = self.rules.exit_code(outcome);
+        self.last_line.0.set(match outcome {
+            _ if !self.rules.kind.is_job() => None,
+            ExecOutcome::Stopped(cause) => {
+                Some(format!("exiting with {code}: the job may be half done, because {}", self.describe(cause)))
             }
-            ExecOutcome::NotElected(NotElectedReason::Itself) => Exit::Configuration,
-            ExecOutcome::NotElected(NotElectedReason::NoQuorum | NotElectedReason::Reserved) => {
-                Exit::NoQuorum
+            ExecOutcome::NotElected(NotElectedReason::EarlierRun) if self.rules.on_conflict == OnConflict::Skip => {
+                Some(format!(
+                    "exiting with {code}: no host does this run, because an earlier run still holds the lease. Limit a \
+                     job that may hang with --hold-at-most, or give --conflict-exit-code 0 if runs overlap on purpose"
+                ))
             }
-            ExecOutcome::NotElected(NotElectedReason::Other) | ExecOutcome::Lost => Exit::NotElected,
+            _ => None,
+        });
+        Exit::Command(code)
+    }
+
+    fn describe(&self, cause: StopCause) -> &'static str {
+        let is_paused = || {
+            self.elections
+                .all()
+                .iter()
+                .any(|entry| entry.handle.view().snapshot(clock::now()).pause.is_some())
+        };
+        match cause {
+            StopCause::LostLease => "its lease was lost",
+            StopCause::Handover if is_paused() => "the election was paused",
+            StopCause::Handover => "its leader was asked to hand over",
+            StopCause::Unhealthy => "it failed a health check, a probe or a hook",
+            StopCause::HoldAtMost => "it ran for as long as --hold-at-most allows",
+            StopCause::Leftovers => "the processes that it left behind were cut off",
+            StopCause::Breakdown => "its supervision broke down",
+        }
+    }
+}
+
+impl LastLine {
+    /// Logs the line, if there is one. Call this after the elections have ended.
+    pub(super) fn log(&self, election: &str) {
+        if let Some(line) = self.0.take() {
+            tracing::warn!(election, "{line}");
         }
     }
 }

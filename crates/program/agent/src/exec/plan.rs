@@ -21,7 +21,7 @@ use quorate_supervisor::guardian::{self, CommandSpec, Isolation};
 use quorate_supervisor::isolation::PidNamespace;
 
 use super::CrashReleaseObstacle;
-use crate::{Exit, OnPortInUse};
+use crate::OnPortInUse;
 
 /// What kind of run an `exec` is, as named decisions.
 #[derive(Clone, Debug)]
@@ -44,10 +44,6 @@ pub struct ExecPlan {
     pub reads_job_name: bool,
     /// The file for the reason why a revision has failed its trial; `None`: the container's own file.
     pub termination_log: Option<PathBuf>,
-    /// The exit code after a requested shutdown, if the command has provided none.
-    pub exit_on_shutdown: Exit,
-    /// The exit code if another candidate leads when the wait to be elected ends.
-    pub conflict_exit_code: Option<u8>,
     /// The directory for the count of crashes, if repeated crashes delay the first campaign.
     pub crash_count_dir: Option<PathBuf>,
     /// The directory by which a restarted container may release the lease of its killed predecessor.

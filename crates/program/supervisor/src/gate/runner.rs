@@ -15,6 +15,7 @@ mod health_wait;
 mod kill_deadline;
 mod leader_run;
 mod lease;
+mod outcome;
 mod outer_leases;
 mod plan;
 mod policy;
@@ -45,7 +46,6 @@ use super::kill_timer::KillTimer;
 use super::signal_forwarding::{ForwardedSignals, stops_standby};
 use super::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, thread, threaded_gate};
 use crate::guardian::DeadlineSender;
-use crate::processes::ProcessExit;
 use command_exit::CommandExit;
 use health_wait::HealthEvidence;
 use leader_run::LeaderRun;
@@ -57,6 +57,7 @@ use restart::ShortRunCounter;
 use spawner::Spawner;
 
 pub use super::signal_forwarding::FORWARDED_SIGNALS;
+pub use outcome::{ExecOutcome, NotElectedReason, OnConflict, StopCause};
 pub use outer_leases::OuterLeases;
 pub(super) use plan::set_environment;
 pub use plan::{Acquire, CommandPlan, ELECTION_PLACEHOLDER, Environment, OnExit, OnLost, RunKind, RunRules};
@@ -64,36 +65,6 @@ pub use policy::Backoffs;
 pub(crate) use priority::{CpuQuotaScan, CpuQuotaSource};
 pub use report::Report;
 pub use roles::RoleHooks;
-
-/// Why `exec` exits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ExecOutcome {
-    /// `exec` was asked to shut down, and has no command's exit code to pass on.
-    ShutDown,
-    /// The command has exited, and `exec` exits with the same code.
-    Command(ProcessExit),
-    /// The work has failed, and `exec` exits with this code.
-    Failed(u8),
-    /// The candidate was not elected in time.
-    NotElected(NotElectedReason),
-    /// Either leadership was lost and `--on-lost` or the watchdog requires an exit, or a job was cut off.
-    Lost,
-}
-
-/// Why a candidate was not elected in time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NotElectedReason {
-    /// Another candidate or client holds the lease.
-    Holder,
-    /// An outer `exec`, whose command has started this process, holds the lease. The wait would never end.
-    Itself,
-    /// Fewer than a quorum of voters respond.
-    NoQuorum,
-    /// The name of a job is held on the former server of a voter's address, so the job may run nowhere.
-    Reserved,
-    /// Any other cause, such as a paused election. No other candidate is known to do the work.
-    Other,
-}
 
 /// Starts the thread that runs the command. Returns the handle with which the election starts and stops the
 /// command, and a receiver for the outcome. The outcome is sent when no command runs any more.
@@ -229,7 +200,7 @@ impl Runner {
                 obstacle = &mut acquire_failure, if is_campaigning => {
                     // If the command has already started here once, another leader does not prove that
                     // another host is running the job.
-                    let is_first = !self.has_started || obstacle != NotElectedReason::Holder;
+                    let is_first = !self.has_started || !matches!(obstacle, NotElectedReason::Holder | NotElectedReason::EarlierRun);
                     self.policy.exit_with(ExecOutcome::NotElected(if is_first { obstacle } else { NotElectedReason::Other }));
                 }
             }
@@ -303,10 +274,11 @@ impl Runner {
                 _ = deadline_changes.changed() => {}
                 // If the kernel refuses the timer, this loop checks again at once.
                 fired = self.wakeup_timer.wait(next_wakeup, now) => drop(fired),
-                signal = self.forwarded_signals.next() => leader_run.forward(signal, &self.policy.shutdown),
+                signal = self.forwarded_signals.next() => leader_run.forward(signal),
                 why = &mut health_failure => {
                     self.link.report(Report::Unhealthy(term, FailureCause::HealthCheck));
                     self.policy.resign_unhealthy(&leader_run.work, &why);
+                    leader_run.work.has_failed_health_check = true;
                     health_failure = Box::pin(pending());
                 }
                 failure = &mut probe_failure => {
@@ -346,7 +318,7 @@ impl Runner {
         match interruption {
             Interruption::Close(reason, done) => {
                 if self.plan.rules.kind.exits_after(reason) {
-                    self.policy.exit_with(ExecOutcome::Lost);
+                    self.policy.exit_with(ExecOutcome::Stopped(StopCause::LostLease));
                 }
                 // Sending fails only if the election no longer waits for the work to stop.
                 let _ = done.send(());

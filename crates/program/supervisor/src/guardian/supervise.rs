@@ -15,7 +15,7 @@ use nix::unistd::{Pid, getppid};
 
 use super::deadline::DeadlineReceiver;
 use super::stop_signals::ReceivedSignal;
-use super::unkillable::{LEASE_LOST_EXIT_CODE, UnkillableProcessAction};
+use super::unkillable::UnkillableProcessAction;
 use crate::processes::{self, ProcessExit, Reaped};
 
 /// The signals in these two lists are not forwarded. A fault concerns only the process that caused it. A
@@ -76,8 +76,13 @@ impl Supervisor {
             parent: getppid(),
             kill_rounds: Cell::default(),
             blind_rounds: Cell::default(),
-            last_resort: UnkillableProcessAction::Exit(LEASE_LOST_EXIT_CODE),
+            last_resort: UnkillableProcessAction::Exit(super::code::WRAPPER_FAILED),
         })
+    }
+
+    /// Sets the exit code for the case that this process cannot kill the work.
+    pub(super) fn with_breakdown_code(self, code: u8) -> Self {
+        Self { last_resort: UnkillableProcessAction::Exit(code), ..self }
     }
 
     /// Configures this process to supervise one command of an election set. If it may not kill the work, it

@@ -17,8 +17,6 @@ use nix::unistd::{Pid, getppid};
 /// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
 const LOG_TARGET: &str = "quorate_supervisor::guardian::last_resort";
 
-pub(crate) const LEASE_LOST_EXIT_CODE: u8 = 75;
-
 /// The advice that is logged when `exec` has no permission to signal its work.
 pub(crate) const KILL_PERMISSION_REMEDY: &str = "run exec as root with the capability KILL (in a pod: securityContext.capabilities.add), and \
     change the user inside the command; write `sudo quorate exec`, not `quorate exec -- sudo`";

@@ -90,6 +90,12 @@ impl Descendant {
         self.parent_pid_in_proc == parent.pid_in_proc
     }
 
+    /// The process's name and PID, for the log. Its command line could contain a secret.
+    pub(crate) fn label(&self) -> String {
+        let name = ProcStatus::read(self.pid_in_proc).map_or_else(|_| "unknown".to_owned(), |row| row.name);
+        format!("{name} (PID {})", self.pid)
+    }
+
     /// Whether the process is a shell, by the first word of its command line. The process's name may be that
     /// of a script, and its executable may be `busybox`.
     pub(crate) fn is_shell(&self) -> bool {

@@ -24,9 +24,8 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::SharedState;
 use super::link::{ChildOutcome, ChildSettings, FromChild, Link, ToChild};
-use crate::gate::runner::{Backoffs, ExecOutcome, OnExit, Report};
+use crate::gate::runner::{Backoffs, ExecOutcome, OnExit, Report, StopCause};
 use crate::gate::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, threaded_gate};
-use crate::processes::ProcessExit;
 
 const KILLED_EXIT_CODE: u8 = 128 + Signal::SIGKILL as u8;
 
@@ -338,13 +337,14 @@ impl ElectionCommand {
         match child.outcome {
             _ if child.is_exit_requested => {}
             Some(ChildOutcome::Command(code)) if plan.rules.kind.on_exit() == OnExit::Exit => {
-                let outcome = ExecOutcome::Command(ProcessExit { code, signal: None });
+                let outcome = ExecOutcome::Command(code);
                 self.shared.shut_down(self.leadership.election(), outcome, "--on-exit");
             }
             Some(ChildOutcome::Lost) | None
                 if plan.rules.kind.exits_after(EndReason::Lost) && child.has_lost_lease() =>
             {
-                self.shared.shut_down(self.leadership.election(), ExecOutcome::Lost, "--on-lost");
+                let outcome = ExecOutcome::Stopped(StopCause::LostLease);
+                self.shared.shut_down(self.leadership.election(), outcome, "--on-lost");
             }
             _ if is_expected => {}
             outcome => self.back_off(clock::now().at.observer_elapsed(child.started_at), outcome.is_none()),

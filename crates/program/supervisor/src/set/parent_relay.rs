@@ -49,7 +49,7 @@ pub enum ParentRelayError {
     RunnerFailed(#[from] oneshot::error::RecvError),
 }
 
-/// Runs the command that the parent assigns over `socket`. Returns the outcome once all processes of the
+/// Runs the command that the parent assigns over `socket`. Returns the exit code once all processes of the
 /// command have exited.
 ///
 /// # Errors
@@ -59,12 +59,13 @@ pub async fn follow_parent(
     socket: UnixStream,
     stops: StopSignalSource,
     deadline_sender: DeadlineSender,
-) -> Result<ExecOutcome, ParentRelayError> {
+) -> Result<u8, ParentRelayError> {
     let mut link = Link::new(socket).map_err(ParentRelayError::Connection)?;
     let Some(ToChild::Begin(settings)) = link.next().await else { return Err(ParentRelayError::ParentGone) };
     let stops = stops.listen().map_err(ParentRelayError::Signals)?;
+    let rules = settings.plan.rules;
     let relay = ParentRelay::start(*settings, link, deadline_sender).map_err(ParentRelayError::NoThread)?;
-    relay.follow(stops).await
+    Ok(rules.exit_code(relay.follow(stops).await?))
 }
 
 /// The parent's election, as the runner of a child sees it.
@@ -203,9 +204,8 @@ impl ParentRelay {
         }
         self.link.send(&FromChild::Exiting(match outcome {
             ExecOutcome::ShutDown | ExecOutcome::NotElected(_) => ChildOutcome::Done,
-            ExecOutcome::Command(ended) => ChildOutcome::Command(ended.code),
-            ExecOutcome::Failed(code) => ChildOutcome::Command(code),
-            ExecOutcome::Lost => ChildOutcome::Lost,
+            ExecOutcome::Command(code) | ExecOutcome::Failed(code) => ChildOutcome::Command(code),
+            ExecOutcome::Stopped(_) => ChildOutcome::Lost,
         }));
         self.link.finish().await;
         Ok(outcome)

@@ -8,11 +8,12 @@ use quorate_work_contract::{JobEnd, RunResult, WorkEnd, WorkState};
 
 use super::lease::Lease;
 use super::process_tree::ProcessTree;
-use super::{CommandPlan, ElectionLink, OnExit, Report};
+use super::{CommandPlan, ElectionLink, OnExit, Report, StopCause};
+use crate::guardian::code;
 use crate::processes::ProcessExit;
 
-/// The exit code of a command that `--hold-at-most` has stopped. timeout(1) uses the same code.
-const TIMED_OUT_EXIT: ProcessExit = ProcessExit { code: 124, signal: None };
+/// The exit status of a command that `--hold-at-most` has stopped.
+const TIMED_OUT_EXIT: ProcessExit = ProcessExit { code: code::JOB_STOPPED, signal: None };
 
 #[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub(super) struct CommandExit {
@@ -21,6 +22,8 @@ pub(super) struct CommandExit {
     pub(super) reason: Option<EndReason>,
     /// Why the leadership ended, if its end stopped the processes that the command had left behind.
     pub(super) children_stop_reason: Option<EndReason>,
+    /// Why Quorate has stopped the command or its leftover processes; `None` if a signal to `exec` came first.
+    pub(super) stop_cause: Option<StopCause>,
     /// Whether a job's command has exited with 0, but the rest of the job had to be stopped.
     pub(super) is_job_incomplete: bool,
     /// Whether the command exited soon after a signal that may have asked it to stop.
@@ -93,6 +96,7 @@ impl CommandExit {
             ended,
             reason,
             children_stop_reason: work.children_stop_reason,
+            stop_cause: work.stop_cause,
             is_job_incomplete: work.is_job_incomplete,
             was_signalled,
             was_killed,

@@ -16,10 +16,11 @@ use super::lease::Lease;
 use super::policy::SupervisionPolicy;
 use super::process_tree::{CHILDREN_TIMEOUT_REASON, KILL_RETRY_INTERVAL, KillReason, ProcessTree};
 use super::spawner::Spawner;
-use super::{CommandPlan, ElectionLink, GateCommand, OnExit, Report, stops_standby};
+use super::{CommandPlan, ElectionLink, GateCommand, OnExit, Report, StopCause, stops_standby};
 use crate::gate::kill_timer::KillTimer;
 use crate::gate::probes::ProbeFailure;
 use crate::guardian::container_stop_signal;
+use crate::processes::Descendants;
 
 /// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
 const LOG_TARGET: &str = "quorate_supervisor::gate::runner::term";
@@ -28,6 +29,8 @@ const LOG_TARGET: &str = "quorate_supervisor::gate::runner::term";
 pub(super) struct LeaderRun {
     plan: Rc<CommandPlan>,
     link: Rc<ElectionLink>,
+    /// Cancelled when `exec` must exit.
+    shutdown: CancellationToken,
     pub(super) lease: Lease,
     pub(super) work: ProcessTree,
     /// The deadline for killing the work; `None` until the work has to stop.
@@ -80,6 +83,7 @@ impl LeaderRun {
         Some(Self {
             plan: Rc::clone(plan),
             link: Rc::clone(link),
+            shutdown: policy.shutdown.clone(),
             lease,
             work,
             kill_deadline: None,
@@ -163,7 +167,7 @@ impl LeaderRun {
             self.link.report(Report::Work(self.lease.term, state));
             // A forwarded signal that has stopped the command is meant for its leftover processes, too.
             if let Some(left) = self.work.remaining_drain_time(self.plan.task.drain_timeout) {
-                self.work.check_job_is_complete(&self.plan);
+                self.work.check_job_is_complete(&self.plan, &Descendants::find());
                 return self.tighten_kill_deadline(KillDeadline::after_drain(now, left));
             }
             self.children_deadline = Some(now.plus(self.plan.rules.children_timeout(ended.code)));
@@ -179,12 +183,12 @@ impl LeaderRun {
 
     /// Forwards a signal to the command. While only leftover processes run, handles the signal as a standby
     /// would.
-    pub(super) fn forward(&mut self, signal: Signal, shutdown: &CancellationToken) {
+    pub(super) fn forward(&mut self, signal: Signal) {
         if self.children_deadline.is_none() {
             self.work.forward(signal, clock::now().at);
         } else if stops_standby(signal) {
             tracing::info!(target: LOG_TARGET, signal = signal.as_str(), "shutting down");
-            shutdown.cancel();
+            self.shutdown.cancel();
         }
     }
 
@@ -195,6 +199,7 @@ impl LeaderRun {
             tracing::info!(target: LOG_TARGET, election = %self.link.name(), reason = end_reason_str(reason),
                 "stopping the work");
             self.reason = Some(reason);
+            self.work.stop_cause = self.work.stop_cause.or(self.stop_cause(reason));
             self.link.report(Report::Work(self.lease.term, WorkState::Stopping));
             if !self.work.is_past_max_hold {
                 self.pre_stop =
@@ -205,6 +210,7 @@ impl LeaderRun {
             }
         } else if self.children_deadline.take().is_some() {
             self.work.children_stop_reason = Some(reason);
+            self.work.stop_cause = self.stop_cause(reason);
             self.work.mark_children_stopped(&self.plan, end_reason_str(reason));
         } else if self.pre_stop.is_some() && reason != EndReason::Resigned {
             self.send_stop_signal();
@@ -220,6 +226,17 @@ impl LeaderRun {
             kill_in_ms = whole_ms(kill_at.observer_elapsed(clock::now().at)),
             "the work has to stop"
         );
+    }
+
+    /// Why the leadership ends now; `None` if `exec` was asked to shut down.
+    fn stop_cause(&self, reason: EndReason) -> Option<StopCause> {
+        match reason {
+            EndReason::Resigned if self.work.has_failed_probe || self.work.has_failed_health_check => {
+                Some(StopCause::Unhealthy)
+            }
+            EndReason::Resigned => (!self.shutdown.is_cancelled()).then_some(StopCause::Handover),
+            _ => Some(StopCause::LostLease),
+        }
     }
 
     /// Sends the stop signal to the command, and aborts the `preStop` hook if it still runs.
@@ -256,6 +273,7 @@ impl LeaderRun {
                 hold_at_most_ms = self.plan.rules.hold_at_most.map(whole_ms),
                 "stopping the command: it has run for as long as --hold-at-most allows");
             self.work.is_past_max_hold = true;
+            self.work.stop_cause = Some(StopCause::HoldAtMost);
             self.link.report(Report::Work(self.lease.term, WorkState::Failed));
             self.work.request_stop(self.plan.task.stop_signal);
         }

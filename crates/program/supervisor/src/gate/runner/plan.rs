@@ -8,7 +8,7 @@ use quorate_proto::EndReason;
 use quorate_work_contract::Watchdog;
 use serde::{Deserialize, Serialize};
 
-use super::{Backoffs, Report, RoleHooks};
+use super::{Backoffs, OnConflict, Report, RoleHooks};
 use crate::gate::health::{EarlyCheckMode, HealthCheck};
 use crate::gate::lifecycle::Lifecycle;
 use crate::guardian::{CommandSpec, Isolation};
@@ -129,6 +129,10 @@ pub struct RunRules {
     pub acquire: Acquire,
     /// Whether the command is a job or a service.
     pub kind: RunKind,
+    /// The exit code if another candidate leads when the wait to be elected ends.
+    pub on_conflict: OnConflict,
+    /// Whether a requested shutdown is a success, if the command has provided no exit code.
+    pub is_shutdown_success: bool,
     /// Whether a failure of the work makes `exec` exit, whatever `kind` says.
     pub exits_on_failure: bool,
     /// How long to keep the lease at least, from the start of the command, even if the command ends sooner.

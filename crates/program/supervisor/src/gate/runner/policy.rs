@@ -15,9 +15,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::command_exit::CommandExit;
 use super::process_tree::{KillReason, ProcessTree};
-use super::{CommandPlan, ElectionLink, ExecOutcome, OnExit, Report};
+use super::{CommandPlan, ElectionLink, ExecOutcome, OnExit, OnLost, Report, RunKind, StopCause};
 use crate::gate::Backoff;
-use crate::guardian::unkillable::{self, LEASE_LOST_EXIT_CODE};
+use crate::guardian::unkillable;
 
 /// The shortest and longest delay between two runs of a command that ends by itself. With a delay of a
 /// second, a command that fails at once neither spins nor keeps other candidates from trying.
@@ -57,6 +57,8 @@ pub(super) struct SupervisionPolicy {
     min_hold: Duration,
     /// When the backoff after the last failure ends.
     backoff_until: Moment,
+    /// Why Quorate has last stopped a job. Under `--on-lost restandby`, the job then waits to begin again.
+    job_stop_cause: Option<StopCause>,
     /// Why `exec` exits. The first outcome that is set counts.
     outcome: Option<ExecOutcome>,
     /// The channel for `outcome`; `None` once the outcome has been sent.
@@ -74,6 +76,7 @@ impl SupervisionPolicy {
             backoffs: plan.backoffs,
             min_hold: plan.rules.hold_at_least,
             backoff_until: Moment::default(),
+            job_stop_cause: None,
             outcome: None,
             outcome_sender: Some(outcome_sender),
             plan,
@@ -98,46 +101,65 @@ impl SupervisionPolicy {
 
     /// Returns the outcome if this exit of the command also ends `exec`, and `None` if the candidate
     /// continues.
-    pub(super) fn outcome_of(&self, command_exit: &CommandExit) -> Option<ExecOutcome> {
+    pub(super) fn outcome_of(&mut self, command_exit: &CommandExit) -> Option<ExecOutcome> {
+        match self.plan.rules.kind {
+            RunKind::Job { on_stopped } => self.outcome_of_job(command_exit, on_stopped),
+            RunKind::Service { on_exit, .. } => self.outcome_of_service(command_exit, on_exit),
+        }
+    }
+
+    fn outcome_of_job(&mut self, command_exit: &CommandExit, on_stopped: OnLost) -> Option<ExecOutcome> {
+        let code = command_exit.ended.code;
+        // A failure keeps its code, whatever happens to the processes that it has left behind.
+        let has_own_failure = command_exit.children_stop_reason.is_some() && code != 0;
+        let cause = command_exit.stop_cause.filter(|_| !has_own_failure);
+        let Some(cause) = cause.or(command_exit.is_job_incomplete.then_some(StopCause::Leftovers)) else {
+            let is_fatal = command_exit.is_fatal_failure(&self.plan);
+            return Some(if is_fatal { ExecOutcome::Failed(code) } else { ExecOutcome::Command(code) });
+        };
+
+        self.job_stop_cause = Some(cause);
+        let may_begin_again = on_stopped == OnLost::Restandby
+            && command_exit.reason.is_some()
+            && !command_exit.is_fatal_failure(&self.plan)
+            && !self.is_exit_required_by_watchdog(command_exit);
+        (!may_begin_again).then_some(ExecOutcome::Stopped(cause))
+    }
+
+    fn outcome_of_service(&self, command_exit: &CommandExit, on_exit: OnExit) -> Option<ExecOutcome> {
         let plan = &self.plan;
+        let code = command_exit.ended.code;
         if command_exit.is_fatal_failure(plan) {
-            // Exit with at least 1. Work that fails a probe may exit with 0 when it is stopped, which a
-            // Kubernetes Job would count as success.
-            return Some(ExecOutcome::Failed(command_exit.ended.code.max(1)));
+            // Exit with at least 1, because work that fails a probe may exit with 0 when it is stopped.
+            return Some(ExecOutcome::Failed(code.max(1)));
         }
 
         // If the end of the leadership has stopped leftover processes, `exec` exits as if the command itself
         // had been stopped.
-        let ends_exec = |reason| {
-            plan.rules.kind.exits_after(reason)
-                && (reason != EndReason::Resigned || !self.shutdown.is_cancelled())
-        };
-        if command_exit.is_job_incomplete || command_exit.children_stop_reason.is_some_and(ends_exec) {
-            return Some(ExecOutcome::Lost);
+        let reason = command_exit.reason.or(command_exit.children_stop_reason);
+        if reason.is_some_and(|reason| plan.rules.kind.exits_after(reason))
+            || self.is_exit_required_by_watchdog(command_exit)
+        {
+            return Some(ExecOutcome::Stopped(StopCause::LostLease));
         }
 
-        let command_outcome = Some(ExecOutcome::Command(command_exit.ended));
-        let Some(reason) = command_exit.reason else {
+        let exits = match command_exit.reason {
             // A signal that asked the command to stop is meant for this process, too.
-            return if command_exit.was_signalled || plan.rules.kind.on_exit() == OnExit::Exit {
-                command_outcome
-            } else {
-                None
-            };
-        };
-
-        let is_lost = reason != EndReason::Resigned;
-        let is_fatal =
-            plan.rules.kind.exits_after(reason) || plan.watchdog == Watchdog::Exit && command_exit.was_killed;
-        if is_lost && is_fatal {
-            Some(ExecOutcome::Lost)
-        } else if self.shutdown.is_cancelled() && (!is_lost || plan.roles.is_some()) {
+            None => command_exit.was_signalled || on_exit == OnExit::Exit,
             // The shutdown has stopped the command. A lost leadership does not stop a command that runs on
             // every candidate.
-            command_outcome
-        } else {
-            plan.rules.kind.exits_after(reason).then_some(ExecOutcome::Lost)
-        }
+            Some(reason) => {
+                self.shutdown.is_cancelled() && (reason == EndReason::Resigned || plan.roles.is_some())
+            }
+        };
+        exits.then_some(ExecOutcome::Command(code))
+    }
+
+    /// Whether the lease was lost, the command had to be killed, and `watchdog: exit` is set.
+    fn is_exit_required_by_watchdog(&self, command_exit: &CommandExit) -> bool {
+        self.plan.watchdog == Watchdog::Exit
+            && command_exit.was_killed
+            && command_exit.reason.is_some_and(|reason| reason != EndReason::Resigned)
     }
 
     /// Hands over after the command has exited. Returns the delay before the command may run again.
@@ -236,7 +258,9 @@ impl SupervisionPolicy {
 
         if exits_early || reason == KillReason::HardDeadline {
             let completed = finished_job.filter(|_| !work.is_job_incomplete);
-            unkillable::exit(completed.map_or(LEASE_LOST_EXIT_CODE, |ended| ended.code));
+            let outcome = completed
+                .map_or(ExecOutcome::Stopped(StopCause::Breakdown), |ended| ExecOutcome::Command(ended.code));
+            unkillable::exit(plan.rules.exit_code(outcome));
         }
     }
 
@@ -246,6 +270,11 @@ impl SupervisionPolicy {
     }
 
     pub(super) fn exit_with(&mut self, outcome: ExecOutcome) {
+        // A job that was stopped, and has not begun again, must not look as if it had never begun.
+        let outcome = match (outcome, self.job_stop_cause) {
+            (ExecOutcome::ShutDown | ExecOutcome::NotElected(_), Some(cause)) => ExecOutcome::Stopped(cause),
+            _ => outcome,
+        };
         if self.outcome.is_none() {
             self.outcome = Some(outcome);
             tracing::debug!(election = self.link.name(), ?outcome, "the command is not started again");

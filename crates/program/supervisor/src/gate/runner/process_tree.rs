@@ -9,15 +9,15 @@ use quorate_proto::{EndReason, Moment, Term};
 use quorate_work_contract::{Claim, CutOff};
 use tokio::sync::oneshot;
 
-use super::CommandPlan;
 use super::kill_deadline::KillDeadline;
 use super::signal_permissions::SignalPermissionMonitor;
 use super::stop_order::{StopSignalSequencer, UNLIMITED_DEPTH};
+use super::{CommandPlan, StopCause};
 use crate::gate::CLOSE_GRACE_PERIOD;
 use crate::gate::children::Child;
 use crate::gate::signal_forwarding::may_stop_command;
 use crate::guardian::unkillable::HIDDEN_PROCESS_REMEDY;
-use crate::processes::{self, Descendants, ProcessExit, SignalOutcome};
+use crate::processes::{self, Descendant, Descendants, ProcessExit, SignalOutcome};
 
 /// The reason that is logged when leftover processes are stopped after their timeout.
 pub(super) const CHILDREN_TIMEOUT_REASON: &str = "children_timeout";
@@ -30,6 +30,8 @@ const LOG_TARGET: &str = "quorate_supervisor::gate::runner::work";
 pub(super) const KILL_RETRY_INTERVAL: Duration = Duration::from_millis(5);
 /// How often to poll for new orphans. The kernel does not report when a process loses its parent.
 const ORPHAN_SEARCH_INTERVAL: Duration = Duration::from_millis(100);
+/// How many leftover processes a warning names. Parents come first.
+const MAX_NAMED_PROCESSES: usize = 5;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum KillReason {
@@ -66,6 +68,10 @@ pub(super) struct ProcessTree {
     pub(super) is_past_max_hold: bool,
     /// Whether the command was asked to stop because a probe or hook has failed.
     pub(super) has_failed_probe: bool,
+    /// Whether the health check has failed, so that a handover follows.
+    pub(super) has_failed_health_check: bool,
+    /// Why Quorate has stopped the command or its leftover processes; `None` if a signal to `exec` came first.
+    pub(super) stop_cause: Option<StopCause>,
     /// The command ended by itself, and the processes that it left behind had to be stopped.
     pub(super) were_children_stopped: bool,
     /// Whether those processes were part of a job, which has therefore not succeeded.
@@ -98,6 +104,8 @@ impl ProcessTree {
             exit_status: None,
             is_past_max_hold: false,
             has_failed_probe: false,
+            has_failed_health_check: false,
+            stop_cause: None,
             were_children_stopped: false,
             is_job_incomplete: false,
             children_stop_reason: None,
@@ -198,26 +206,34 @@ impl ProcessTree {
         }
     }
 
-    /// To be called before the command's leftover processes are stopped.
-    pub(super) fn check_job_is_complete(&mut self, plan: &CommandPlan) {
+    /// To be called before the command's leftover processes, `left`, are stopped.
+    pub(super) fn check_job_is_complete(&mut self, plan: &CommandPlan, left: &Descendants) {
+        let are_daemons = left.running_from(plan.isolation.command_tree_depth()).all(|one| one.is_daemon);
         // The children of process 1 would end with the container anyway, and jobs rely on that to stop a proxy.
         self.is_job_incomplete = plan.rules.kind.is_job()
             && !plan.is_process_one
             && self.exit_status.is_some_and(|ended| ended.code == 0)
-            && {
-                let left = Descendants::find();
-                !left.is_complete
-                    || left.running_from(plan.isolation.command_tree_depth()).any(|one| !one.is_daemon)
-            };
+            && !(left.is_complete && are_daemons);
     }
 
     /// Records that the command's leftover processes have to stop now, and logs a warning.
     pub(super) fn mark_children_stopped(&mut self, plan: &CommandPlan, reason: &str) {
         self.were_children_stopped = true;
-        self.check_job_is_complete(plan);
-        let remedy = (reason == CHILDREN_TIMEOUT_REASON)
-            .then_some("let the command wait for them or end them, or raise --children-timeout");
-        tracing::warn!(target: LOG_TARGET, election = %self.election, term = self.term, reason, remedy,
+        let left = Descendants::find();
+        self.check_job_is_complete(plan, &left);
+
+        let running = || left.running_from(plan.isolation.command_tree_depth());
+        let processes: Vec<_> = running().take(MAX_NAMED_PROCESSES).map(Descendant::label).collect();
+        let remedy = if running().any(|one| one.is_daemon) {
+            Some(
+                "a daemon ends with the command: start a server through its service manager, as by systemctl",
+            )
+        } else {
+            (reason == CHILDREN_TIMEOUT_REASON)
+                .then_some("let the command wait for them or end them, or raise --children-timeout")
+        };
+        tracing::warn!(target: LOG_TARGET, election = %self.election, term = self.term, reason,
+            processes = processes.join(", "), remedy,
             "stopping the processes that the command left behind: their work may be incomplete");
     }
 

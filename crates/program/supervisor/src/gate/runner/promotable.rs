@@ -18,7 +18,7 @@ use super::policy::SupervisionPolicy;
 use super::process_tree::{KILL_RETRY_INTERVAL, KillReason, ProcessTree};
 use super::roles::{PromotedTerm, RoleHooks};
 use super::spawner::Spawner;
-use super::{CommandPlan, ElectionLink, ExecOutcome, GateCommand, Report, stops_standby};
+use super::{CommandPlan, ElectionLink, ExecOutcome, GateCommand, Report, StopCause, stops_standby};
 use crate::gate::health::{EarlyCheckMode, HealthCheck};
 use crate::gate::kill_timer::KillTimer;
 use crate::guardian::CommandSpec;
@@ -377,7 +377,7 @@ impl PromotableProcess {
         tracing::info!(election = %self.link.name(), term = promoted_term.lease.term, "command demoted");
         self.link.report(Report::Work(promoted_term.lease.term, WorkState::Stopped));
         if promoted_term.reason().is_some_and(|reason| self.plan.rules.kind.exits_after(reason)) {
-            policy.exit_with(ExecOutcome::Lost);
+            policy.exit_with(ExecOutcome::Stopped(StopCause::LostLease));
         }
         promoted_term.confirm_closed();
     }
