@@ -333,7 +333,8 @@ fn pod_behind_job_of_earlier_minute_exits_75_unless_its_retry_would_repeat_run()
         let hints = count(&log, "exiting with 75: no host does this run");
         assert_eq!((code, hints), (Some(expected), usize::from(expected == 75)), "{job}: {log}");
     }
-    let on_purpose = pod_of(&fixture, &today, "b", "west", SHORT_JOB).flag("--conflict-exit-code", "0");
+    let on_purpose = pod_of(&fixture, &today, "b", "west", SHORT_JOB)
+        .replace_argument("--pid-namespace=auto", "--conflict-exit-code=0");
     assert_eq!(on_purpose.start().wait_for_exit().0, Some(0));
     assert_eq!(fixture.read_file("runs"), "ran\n");
 }

@@ -15,6 +15,12 @@ use crate::time::{Span, overlap};
 const HOLDER_DISCOVERY_TIME: Duration = Duration::from_secs(1);
 /// Five ttls, and the end of an attempt.
 const MAX_WAIT: Duration = Duration::from_mins(1);
+/// A lease of this age belongs to an earlier run, and a host skips a run that has begun in the same minute.
+const MINUTE: Duration = Duration::from_mins(1);
+/// How far two clocks drift apart in a run, plus the time from an election to the start of its job.
+const CLOCK_TOLERANCE: Duration = Duration::from_secs(3);
+/// A leader needs so long to write its entry in the history.
+const RECORDING_TIME: Duration = Duration::from_secs(2);
 
 pub(super) fn run_once(history: &History, verdict: &mut Verdict) {
     for start in &history.job_starts {
@@ -29,19 +35,29 @@ pub(super) fn run_once(history: &History, verdict: &mut Verdict) {
             });
         }
 
+        // A run that lasts until the next one, or whose lease has yet to expire then, makes that one stand back.
+        let mut seen = history.tenures.iter().filter(|run| {
+            let lease = hold_span(history, run);
+            overlap(
+                &(lease.start..(lease.end + history.ttl).max(lease.start + DEFAULT_HOLD_AT_LEAST)),
+                &waiting,
+            )
+        });
         if start.obstacle == Some(NotElectedReason::Holder) {
-            // A run that lasts until the next one, or whose lease has yet to expire then, makes that one
-            // stand back.
-            let is_seen = |run: &Tenure| {
-                let lease = hold_span(history, run);
-                overlap(
-                    &(lease.start..(lease.end + history.ttl).max(lease.start + DEFAULT_HOLD_AT_LEAST)),
-                    &waiting,
-                )
-            };
-            let is_true = runs.next().is_some() || history.tenures.iter().any(is_seen);
+            let is_true = runs.next().is_some()
+                || seen.any(|run| start.span.start < run.span.start + MINUTE + CLOCK_TOLERANCE)
+                || history.job_starts.iter().any(|other| {
+                    run_of(history, other).is_some()
+                        && other.host != start.host
+                        && elected_minutes(other).contains(&minute(start.wall_span.start))
+                });
             verdict.judge(Oracle::Once, None, is_true, || {
                 format!("{start:?} reports a run that nobody has made")
+            });
+        } else if start.obstacle == Some(NotElectedReason::EarlierRun) {
+            let is_true = seen.any(|run| run.span.start + MINUTE < waiting.end + CLOCK_TOLERANCE);
+            verdict.judge(Oracle::Once, None, is_true, || {
+                format!("{start:?} blames an earlier run that is over")
             });
         }
 
@@ -50,7 +66,8 @@ pub(super) fn run_once(history: &History, verdict: &mut Verdict) {
         verdict.judge(Oracle::Once, stall, waiting.end < waiting.start + MAX_WAIT, || {
             format!("{start:?} hangs")
         });
-        let is_done = start.obstacle == Some(NotElectedReason::Holder) || run_of(history, start).is_some();
+        let is_done = matches!(start.obstacle, Some(NotElectedReason::Holder | NotElectedReason::EarlierRun))
+            || run_of(history, start).is_some();
         verdict.judge(Oracle::Once, excuse_for_failure(history, start, &waiting), is_done, || {
             format!("{start:?} fails with a healthy majority")
         });
@@ -59,6 +76,33 @@ pub(super) fn run_once(history: &History, verdict: &mut Verdict) {
 
 fn run_of<'a>(history: &'a History, start: &JobStart) -> Option<&'a Tenure> {
     history.tenures.iter().find(|tenure| tenure.process == start.process)
+}
+
+fn minute(wall_time: Duration) -> u64 {
+    wall_time.as_secs() / 60
+}
+
+/// The minutes in which a process that has run the job may have been elected, by its own clock.
+fn elected_minutes(start: &JobStart) -> [u64; 2] {
+    let Span { start: began, end } = start.wall_span;
+    [end.saturating_sub(CLOCK_TOLERANCE).max(began), end].map(minute)
+}
+
+/// Whether `start` has to find the run `first` in the history, as one of another host in the same minute.
+fn must_find_in_history(history: &History, start: &JobStart, first: &Tenure) -> bool {
+    let recording = first.span.start..first.span.start + RECORDING_TIME;
+    let reading = start.span.start..start.span.end + Duration::from_millis(1);
+    let is_same_minute = history.job_starts.iter().any(|other| {
+        other.process == first.process
+            && elected_minutes(other) == [minute(start.wall_span.start); 2]
+            && start.wall_span.start + CLOCK_TOLERANCE < other.wall_span.end + MINUTE
+    });
+    is_same_minute
+        && first.host != start.host
+        && recording.end <= start.span.start
+        && !has_kill_or_shutdown(history, &recording, |hit| hit == first.host)
+        && Health::of_host(history, first.host).excuse(&recording).is_none()
+        && Health::of_host(history, start.host).excuse(&reading).is_none()
 }
 
 /// From the start of the job to the end of its hold.
@@ -76,13 +120,15 @@ fn excuse_for_failure(history: &History, start: &JobStart, waiting: &Span) -> Op
             || first_excuse! { ProcessEnded if has_kill_or_shutdown(history, with_end, |hit| hit == host) },
         )
     };
-    let lately = waiting.start.saturating_sub(DEFAULT_HOLD_AT_LEAST)..waiting.end;
+    // A run of the same minute whose outcome is unknown lets this start fail.
+    let since_full_minute = Duration::from_secs(start.wall_span.start.as_secs() % 60) + CLOCK_TOLERANCE;
+    let lately = waiting.start.saturating_sub(DEFAULT_HOLD_AT_LEAST.max(since_full_minute))..waiting.end;
     let mut grants = history.grants.iter().filter(|grant| overlap(&grant.span, &lately));
     disturbance(start.host, waiting)
         .or_else(|| grants.find_map(|grant| disturbance(grant.host, &(grant.span.start..waiting.end))))
 }
 
-/// A host has to start in time for the hold of a run, and the voters have to keep a trace of that run. A
+/// A host has to start in time for the hold of a run, or in its minute, and the voters have to keep a trace of that run. A
 /// stalled process starts when its stall ends.
 fn excuse_for_repeat(history: &History, start: &JobStart, first: &Tenure) -> Option<Excuse> {
     let health = Health::of_host(history, start.host);
@@ -102,8 +148,10 @@ fn excuse_for_repeat(history: &History, start: &JobStart, first: &Tenure) -> Opt
     let has_trace = grants.clone().all(|grant| keeps_data(grant.voter))
         || grants.any(|grant| keeps_data(grant.voter) && health.reaches(grant.voter, &start.span));
     let hold_end = hold_span(history, first).end.min(first.promised_until);
+    let is_recorded = must_find_in_history(history, start, first)
+        && history.grants.iter().all(|grant| keeps_data(grant.voter));
     first_excuse! {
-        LateStart if hold_end <= began.max(first.span.start) + HOLDER_DISCOVERY_TIME,
+        LateStart if hold_end <= began.max(first.span.start) + HOLDER_DISCOVERY_TIME && !is_recorded,
         MovedAddress if !has_trace && history.has_moved_by(start.span.end),
         LostData if !has_trace,
     }

@@ -1,4 +1,5 @@
-//! Each host starts the same job every minute, a little late. Links fail just then.
+//! Each host starts the same job every minute: a little late under cron, or at its own second under a timer of
+//! systemd. Links fail just then, and some runs hang.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,26 +21,36 @@ const PERIOD: Duration = Duration::from_mins(1);
 const RUNS: u32 = 3;
 
 pub(super) async fn run(world: &Arc<World>, reach: Option<FaultScope>, hosts: usize) {
-    sleep(FAULT_PERIOD.start).await;
     let scheduling = async {
         let mut rng = world.rng();
+        let has_timers = rng.bool();
+        let timers: Vec<_> = (0..hosts).map(|_| Duration::from_millis(rng.u64(..60_000))).collect();
+        let first = if has_timers { Duration::ZERO } else { FAULT_PERIOD.start };
         for number in 0..RUNS {
-            let job = Job { number, duration: random_duration_ms(&mut rng, 100..40_000), uid: None };
+            sleep_until(time::instant(first + PERIOD * number)).await;
+            let duration_ms = if rng.u8(..5) == 0 { 65_000..150_000 } else { 100..40_000 };
+            let job = Job { number, duration: random_duration_ms(&mut rng, duration_ms), uid: None };
             let fails = rng.bool();
             if rng.bool() {
                 tokio::spawn(timeout(PERIOD / 2, cut_off_winner(Arc::clone(world))));
             }
-            join_all((0..hosts).map(|host| start(world, host, job, fails))).await;
-            sleep_until(time::instant(FAULT_PERIOD.start + PERIOD * (number + 1))).await;
+            let timer = |host: usize| has_timers.then(|| timers[host]);
+            join_all((0..hosts).map(|host| start(world, host, job, timer(host), fails))).await;
         }
+        sleep(PERIOD).await;
     };
-    tokio::join!(scheduling, random_faults::inject_faults(world, reach, hosts));
+    let disturbing = async {
+        sleep(FAULT_PERIOD.start).await;
+        random_faults::inject_faults(world, reach, hosts).await;
+    };
+    tokio::join!(scheduling, disturbing);
 }
 
 /// If its network `fails`, the host loses one voter for the whole run, or all voters for a while.
-async fn start(world: &Arc<World>, host: usize, job: Job, fails: bool) {
+async fn start(world: &Arc<World>, host: usize, job: Job, timer: Option<Duration>, fails: bool) {
     let mut rng = world.rng();
-    sleep(Duration::from_millis(if rng.bool() { rng.u64(..30) } else { rng.u64(..29_000) })).await;
+    let late = Duration::from_millis(if rng.bool() { rng.u64(..30) } else { rng.u64(..29_000) });
+    sleep(timer.unwrap_or(late)).await;
     if fails {
         let voter = rng.bool().then_some(host % world.voters.len());
         let duration =

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_agent::exec::{Contender, wait_for_acquire_failure};
+use quorate_agent::exec::{Contender, reads_history_first, wait_for_acquire_failure};
 use quorate_config::once;
-use quorate_host::task;
+use quorate_host::{clock, task};
 use quorate_proto::{EndReason, LeasePolicy};
 use quorate_runtime::{JobEnd, RunResult, WorkEvent, WorkHandle, WorkState};
 use quorate_steering::{Directory, Mode, Preference};
@@ -42,6 +42,7 @@ pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<NotElectedReas
         process: process.number,
         host: process.host.number,
         span: began..NEVER,
+        wall_span: wall_time()..NEVER,
         obstacle: None,
     });
 
@@ -59,12 +60,15 @@ pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<NotElectedReas
     let handle = joined.task.work_handle();
     handle.report(WorkEvent::CommandExpected);
     let control = joined.task.control.clone();
+    let acquire = Acquire::Once { retries_failures: job.uid.is_some(), has_default_hold: true };
+    if reads_history_first(&handle, acquire) {
+        control.stop_campaigning();
+    }
     let contender =
         Contender { handle: joined.task.handle.clone(), control, node, runtime: Handle::current() };
     let (gate, mut runs) = Gate::new();
     let election = task::spawn(joined.run(gate, removed));
 
-    let acquire = Acquire::Once { retries_failures: job.uid.is_some(), has_default_hold: true };
     let (run, obstacle) = tokio::select! {
         biased;
         () = process.shutdown.cancelled() => (None, None),
@@ -74,6 +78,7 @@ pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<NotElectedReas
     drop(runs);
     info!(job.number, ?obstacle, "the wait of the job ends");
     world.history().job_starts[index].span.end = time::now();
+    world.history().job_starts[index].wall_span.end = wall_time();
     world.history().job_starts[index].obstacle = obstacle;
 
     if let Some(run) = run {
@@ -86,6 +91,10 @@ pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<NotElectedReas
     election.await.unwrap().unwrap();
     has_left.await;
     obstacle
+}
+
+fn wall_time() -> Duration {
+    Duration::from_micros(clock::now().wall_us)
 }
 
 async fn run_and_hold(

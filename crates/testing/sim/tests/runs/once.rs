@@ -6,6 +6,7 @@ use quorate_sim::workloads::cron::{Job, NotElectedReason, exec_once};
 use super::*;
 
 const JOB: Job = Job { number: 0, duration: SECOND, uid: None };
+const MINUTE: Duration = Duration::from_mins(1);
 
 fn start(world: &Arc<World>, host: usize, job: Job) -> Arc<Process> {
     world.start(host, async move |process| {
@@ -106,14 +107,19 @@ fn crashed_run_after_outage_fails_without_repeat() {
 }
 
 #[test]
-fn crashed_job_can_rerun_after_lease_expiry() {
-    for (delay, expected) in [(TTL / 2, Some(NotElectedReason::Holder)), (TTL + SECOND, None)] {
+fn crashed_job_can_rerun_after_lease_expiry_on_its_host_or_in_next_minute() {
+    for (delay, host, expected) in [
+        (TTL / 2, 1, Some(NotElectedReason::Holder)),
+        (TTL + SECOND, 1, Some(NotElectedReason::Other)),
+        (TTL + SECOND, 0, None),
+        (MINUTE, 1, None),
+    ] {
         run_on_joined_voters(async |world| {
             start(world, 0, Job { duration: TTL, ..JOB });
             sleep(3 * SECOND).await;
             Fault::Kill(0).inject(world, MS);
             sleep(delay).await;
-            assert_eq!(obstacle(world, 1, JOB).await, expected);
+            assert_eq!(obstacle(world, host, JOB).await, expected, "{delay:?} {host}");
         });
     }
 }
@@ -123,6 +129,10 @@ fn crashed_run_is_not_repeated_under_partial_partition() {
     run_on_joined_voters(async |world| {
         cut_link(world);
         start(world, 0, JOB);
+        // The cut link delays its read of the history.
+        while holders(world).is_empty() {
+            sleep(MS).await;
+        }
         sleep(100 * MS).await;
         Fault::Kill(0).inject(world, MS);
         assert_eq!(obstacle(world, 1, JOB).await, Some(NotElectedReason::Other));
@@ -221,4 +231,73 @@ fn voter_data_loss_while_waiting_does_not_repeat_run() {
         sleep(2 * TTL).await;
         assert_eq!(holders(world), [0]);
     });
+}
+
+/// Waits for this second of the next minute. The hosts' clocks differ from it by less than a second.
+async fn sleep_until_next_minute(second: u32) {
+    let since_full_minute = Duration::from_secs(time::now().as_secs() % 60);
+    sleep(MINUTE.saturating_sub(since_full_minute) + second * SECOND).await;
+}
+
+#[test]
+fn timers_that_fire_in_same_minute_run_job_once() {
+    for delay in [33, 54] {
+        let history = run_on_joined_voters(async |world| {
+            sleep_until_next_minute(2).await;
+            start(world, 0, JOB);
+            sleep(delay * SECOND).await;
+            assert_eq!(obstacle(world, 1, JOB).await, Some(NotElectedReason::Holder));
+        });
+        assert!(Verdict::of(&history).violations.is_empty());
+    }
+}
+
+#[test]
+fn job_of_each_minute_is_not_skipped_under_staggered_timers() {
+    const RUNS: u32 = 4;
+    for seconds in [[0, 3], [57, 0], [5, 40], [59, 20]] {
+        World::run(0, 3, async |world| {
+            let_voters_join(world).await;
+            sleep_until_next_minute(0).await;
+            let timer = async |host: usize| {
+                sleep(seconds[host] * SECOND).await;
+                for number in 0..RUNS {
+                    start(world, host, Job { number, ..JOB });
+                    sleep(MINUTE).await;
+                }
+            };
+            tokio::join!(timer(0), timer(1));
+            let starts: Vec<_> = world.history().tenures.iter().map(|run| run.span.start).collect();
+            assert!(starts.len() >= RUNS as usize, "{seconds:?}: {starts:?}");
+            assert!(starts.windows(2).all(|pair| pair[1] < pair[0] + MINUTE + 2 * SECOND), "{starts:?}");
+        });
+    }
+}
+
+#[test]
+fn oracle_detects_repeat_in_same_minute() {
+    let history = run_on_joined_voters(async |world| {
+        sleep_until_next_minute(5).await;
+        start(world, 0, JOB);
+        sleep(40 * SECOND).await;
+        for voter in 0..3 {
+            assert_eq!(world.redis(voter, &["DEL", "quorate:memory:notes:history:singles"]), ":1\r\n");
+        }
+        assert_eq!(obstacle(world, 1, JOB).await, None);
+    });
+    assert!(Verdict::of(&history).violations[&Oracle::Once].contains("repeats"));
+}
+
+#[test]
+fn run_behind_earlier_run_is_not_reported_as_done() {
+    // The oracle does not know that the pod of a plain Job has to report a success.
+    for (uid, expected) in [(None, NotElectedReason::EarlierRun), (Some("east"), NotElectedReason::Holder)] {
+        let history = run_on_joined_voters(async |world| {
+            start(world, 0, Job { duration: 10 * MINUTE, ..JOB });
+            sleep(2 * MINUTE).await;
+            assert_eq!(obstacle(world, 1, Job { number: 1, uid, ..JOB }).await, Some(expected));
+        });
+        let violation = Verdict::of(&history).violations.remove(&Oracle::Once);
+        assert_eq!(violation.map(|text| text.contains("nobody has made")), uid.map(|_| true));
+    }
 }
