@@ -202,7 +202,7 @@ fn report_reservation(
 ) -> Option<NotElectedReason> {
     let now = clock::now();
     let view = handle.view();
-    if !view.is_reserved(now.at) || view.has_leader(now.at) || others.is_completed() {
+    if !view.is_reserved(now.at) || view.has_leader(now.at) || others.has_run_ended() {
         return None;
     }
     let election = &handle.candidate_info().election;

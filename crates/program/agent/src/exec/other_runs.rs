@@ -86,6 +86,8 @@ enum State {
         holder: Box<Leader>,
         may_be_incomplete: bool,
     },
+    /// Another candidate has taken this run, and the history has its exit code.
+    EndedElsewhere(Box<Leader>),
     /// A pod of a Job with the same name has completed this run.
     Completed(Box<HistoryEntry>),
 }
@@ -126,7 +128,10 @@ impl DuplicateRunDetector {
 
     /// The other host that has taken the current run of the job, if one is known.
     pub(super) fn holder(&self) -> Option<&Leader> {
-        if let State::TakenByOther { holder, .. } = &self.state { Some(holder) } else { None }
+        match &self.state {
+            State::TakenByOther { holder, .. } | State::EndedElsewhere(holder) => Some(holder),
+            _ => None,
+        }
     }
 
     /// The name of the Job whose pod has led in this term, if the history has shown it.
@@ -141,6 +146,11 @@ impl DuplicateRunDetector {
     /// Whether the history shows that this pod's scheduled run has been completed.
     pub(super) fn is_completed(&self) -> bool {
         matches!(self.state, State::Completed(_))
+    }
+
+    /// Whether the history shows that the current run has ended, so that a lease on a former server does not matter.
+    pub(super) fn has_run_ended(&self) -> bool {
+        matches!(self.state, State::EndedElsewhere(_) | State::Completed(_))
     }
 
     /// Whether another host has taken or completed the current run of the job.
@@ -361,7 +371,11 @@ impl DuplicateRunDetector {
 
     fn skip_recorded_run(&mut self, run: &HistoryEntry) {
         let holder = HolderInfo { identity: Some(run.identity.clone()), ..HolderInfo::default() };
-        self.skip_run(holder.leading(run.term), run.exit_code.is_none());
+        let holder = Box::new(holder.leading(run.term));
+        self.state = match run.exit_code {
+            Some(_) => State::EndedElsewhere(holder),
+            None => State::TakenByOther { holder, may_be_incomplete: true },
+        };
     }
 
     fn skip_run(&mut self, holder: Leader, may_be_incomplete: bool) {
@@ -393,8 +407,10 @@ impl DuplicateRunDetector {
         let election = &self.contender.handle.candidate_info().election;
         match &self.state {
             // The caller logs a current leader in more detail.
-            State::TakenByOther { may_be_incomplete: false, .. } if has_leader => None,
-            State::TakenByOther { holder, may_be_incomplete: false } => {
+            State::TakenByOther { may_be_incomplete: false, .. } | State::EndedElsewhere(_) if has_leader => {
+                None
+            }
+            State::TakenByOther { holder, may_be_incomplete: false } | State::EndedElsewhere(holder) => {
                 tracing::info!(%election, leader = holder.identity, term = holder.term,
                     "not elected: another candidate has started this run");
                 Some(NotElectedReason::Holder)

@@ -94,6 +94,11 @@ fn rival_on_former_server_may_end_lease_on_fully_trusted_copy() {
 }
 
 #[test]
+fn job_does_not_blame_reservation_of_run_that_has_ended() {
+    simulate(&["run", "613", "1"]);
+}
+
+#[test]
 fn job_hears_all_voters_before_it_blames_a_reservation() {
     simulate(&["run", "17994500005421", "1"]);
 }
