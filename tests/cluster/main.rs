@@ -15,6 +15,7 @@ mod example_releases;
 mod example_upgrades;
 mod faults;
 mod first_steps;
+mod flux;
 mod injected;
 mod injected_guards;
 mod injector;
