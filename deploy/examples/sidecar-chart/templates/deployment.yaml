@@ -18,8 +18,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # For the worker to stop, and two seconds more.
-      terminationGracePeriodSeconds: 12
+      # For the worker to stop, and five seconds more.
+      terminationGracePeriodSeconds: 15
       securityContext:
         runAsNonRoot: true
         {{- if not (include "quorate-sidecar.isOpenShift" .Subcharts.quorate) }}
