@@ -52,6 +52,7 @@ spec:
         # Brings Quorate's program to the work's image.
         - name: install
           image: quorate:0.10.0
+          command: [/quorate]
           args: [install, /opt/quorate]
           resources: {requests: {cpu: 20m, memory: 24Mi}, limits: {memory: 64Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}

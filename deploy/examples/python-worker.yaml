@@ -55,6 +55,7 @@ spec:
         # A native sidecar: starts before the worker, and releases the lease after the worker has ended.
         - name: quorate
           image: quorate:0.10.0
+          command: [/quorate]
           args: [run]
           restartPolicy: Always
           env:

@@ -76,6 +76,7 @@ spec:
         # A native sidecar: starts before the worker, and releases the lease after the worker has ended.
         - name: quorate
           image: quorate:0.10.0
+          command: [/quorate]
           args: [run]
           restartPolicy: Always
           env:

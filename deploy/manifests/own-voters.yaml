@@ -210,6 +210,7 @@ spec:
         - name: quorate
           image: quorate:0.10.0
           imagePullPolicy: IfNotPresent
+          command: [/quorate]
           args:
             - run
           resources:

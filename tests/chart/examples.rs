@@ -54,10 +54,7 @@ fn example_configurations_are_accepted_and_files_mounted() {
         };
         assert_config_accepted(&name, text);
         let (_, pod) = pods(&all)[0];
-        let is_candidate = |one: &&Value| {
-            one["args"][0] == "run"
-                || one["command"][0].as_str().is_some_and(|program| program.ends_with("/quorate"))
-        };
+        let is_candidate = |one: &&Value| one["args"][0] == "run" || one["command"][1] == "exec";
         let candidate = containers(pod).find(is_candidate).unwrap();
         assert_mounted(text, candidate, pod);
         // A shorter one would cut off the drain: see the chart's template quorate.shutdownSeconds.

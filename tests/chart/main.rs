@@ -8,6 +8,7 @@ mod agent;
 mod alerts;
 mod alerts_churn;
 mod alerts_end_to_end;
+mod commands;
 mod configuration;
 mod conventional_values;
 mod dashboard;

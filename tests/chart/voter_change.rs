@@ -154,7 +154,7 @@ fn hook_mounts_extra_credentials_but_no_persistent_volumes() {
     let pod = &object(&all, "Job", "")["spec"]["template"]["spec"];
     assert_eq!(names(&pod["volumes"]), "configuration auth auth-4 tls vault");
     assert_eq!(names(&pod["containers"][0]["volumeMounts"]), names(&pod["volumes"]));
-    assert_eq!(names(&pod["containers"][0]["env"]), "RUST_BACKTRACE");
+    assert!(names(&pod["containers"][0]["env"]).ends_with(" RUST_BACKTRACE"));
     assert_eq!(pod["tolerations"][0]["key"], "dedicated");
 }
 

@@ -13,6 +13,7 @@ spec:
         - name: install
           image: quorate:0.10.0
           imagePullPolicy: IfNotPresent
+          command: [/quorate]
           args: [install, /shared]
           securityContext: {runAsUser: 0}
           volumeMounts: [{name: shared, mountPath: /shared}]

@@ -6,6 +6,7 @@
 
 mod agent;
 mod churn;
+mod commands;
 mod compared;
 mod documented;
 mod downtime;

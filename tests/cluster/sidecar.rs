@@ -11,7 +11,7 @@ use super::work::with_voters;
 
 const WORKERS: &str = "app.kubernetes.io/name=orders";
 
-fn install(namespace: &TestNamespace, more: &[&str]) {
+pub fn install(namespace: &TestNamespace, more: &[&str]) {
     let folder = tempfile::tempdir().unwrap();
     for part in ["charts", "deploy/examples"] {
         let from = repo_root().join(part);

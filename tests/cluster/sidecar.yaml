@@ -15,6 +15,7 @@ spec:
           image: quorate:0.10.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
+          command: [/quorate]
           args: [run]
           env:
             - {name: QUORATE_ELECTION, value: work}

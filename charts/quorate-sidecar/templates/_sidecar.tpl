@@ -53,6 +53,7 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
 - name: {{ include "quorate-sidecar.alias" . }}-install
   image: {{ $image }}
   imagePullPolicy: {{ .Values.image.pullPolicy }}
+  command: [/quorate]
   args: [install, /opt/quorate]
   resources: {{- toYaml .Values.resources | nindent 4 }}
   securityContext: {{- include "quorate-sidecar.securityContext" . | nindent 4 }}
@@ -65,6 +66,7 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
   command: [/opt/quorate/quorate]
   {{- else }}
   image: {{ $image }}
+  command: [/quorate]
   {{- end }}
   imagePullPolicy: {{ .Values.image.pullPolicy }}
   args:

@@ -52,8 +52,8 @@ of `helm test`, which network policies admit. Returns JSON. */}}
   {{- $labels := merge (dict "app.kubernetes.io/component" "check") (include "quorate.selector" . | fromYaml) (include "quorate.podLabels" (list . $check.podLabels) | fromYaml) }}
   {{- $metadata := dict "labels" $labels }}
   {{- with $check.podAnnotations }}{{ $_ := set $metadata "annotations" . }}{{ end }}
-  {{- $spec := (include (print .Template.BasePath "/tests/check.yaml") . | fromYaml).spec }}
-  {{- $_ := mergeOverwrite (first $spec.containers) (dict "name" $name "args" (list "status" "--all")) }}
+  {{- $spec := (include "quorate.commandPod" (list . (list "status" "--all")) | fromYaml).spec }}
+  {{- $_ := set (first $spec.containers) "name" $name }}
   {{- /* The default limit is for one candidate, and the list may have thousands of elections. */}}
   {{- $limits := ((first $spec.containers).resources).limits | default dict }}
   {{- if eq (toString $limits.memory) "64Mi" }}{{ $_ := set $limits "memory" "256Mi" }}{{ end }}

@@ -2,10 +2,7 @@
 {{- $isOnlyLeaderReady := eq .Values.readiness "leader" }}
 {{- $replicas := include "quorate.replicas" . | int }}
 {{- $image := include "quorate.image" (list . .Values.image .Chart.AppVersion) }}
-{{- $work := .Values.work }}
-{{- $userEnv := concat (default list .Values.extraEnv) (default list $work.env) }}
-{{- $userEnvNames := list }}
-{{- range $userEnv }}{{ $userEnvNames = append $userEnvNames .name }}{{ end -}}
+{{- $work := .Values.work -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -73,6 +70,7 @@ spec:
         - name: install
           image: {{ $image }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [/quorate]
           args: [install, /opt/quorate]
           resources: {{- include "quorate.resources" . | nindent 12 }}
           securityContext: {{- include "quorate.candidateSecurityContext" (list . dict) | nindent 12 }}
@@ -104,38 +102,12 @@ spec:
         - name: quorate
           image: {{ $image }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [/quorate]
           args: {{- concat (list "run") (default list .Values.extraArgs) | toYaml | nindent 12 }}
           resources: {{- include "quorate.resources" . | nindent 12 }}
           securityContext: {{- include "quorate.candidateSecurityContext" (list . dict) | nindent 12 }}
         {{- end }}
-          {{- with concat (default list .Values.envFrom) (default list $work.envFrom) }}
-          envFrom: {{- toYaml . | nindent 12 }}
-          {{- end }}
-          env:
-            - name: POD_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: POD_NAMESPACE
-              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
-            - name: POD_UID
-              valueFrom: {fieldRef: {fieldPath: metadata.uid}}
-            - name: NODE_NAME
-              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
-            - name: POD_IP
-              valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            - name: POD_IPS
-              valueFrom: {fieldRef: {fieldPath: status.podIPs}}
-            {{- if and (include "quorate.adjustedDrainTimeout" .) (not (has "QUORATE_TIMING_DRAIN_TIMEOUT" $userEnvNames)) }}
-            - name: QUORATE_TIMING_DRAIN_TIMEOUT
-              value: {{ include "quorate.adjustedDrainTimeout" . }}
-            {{- end }}
-            {{- $revisionVariable := include "quorate.revisionVariable" . }}
-            {{- if not (has $revisionVariable $userEnvNames) }}
-            - name: {{ $revisionVariable }}
-              valueFrom: {fieldRef: {fieldPath: "metadata.labels['pod-template-hash']"}}
-            {{- end }}
-            {{- with include "quorate.envWithFlagVariables" (list $userEnv (ternary $work.options .Values.extraArgs $isExec)) }}
-            {{- . | nindent 12 }}
-            {{- end }}
+          {{- include "quorate.candidateVariables" . | trim | nindent 10 }}
           ports:
             - {name: http, containerPort: {{ .Values.service.port }}}
             {{- with $work.ports }}
