@@ -1,7 +1,5 @@
 //! What an operator does to a running release: rollouts of candidates and voters, and the drain of a node.
 
-use std::process::Command;
-
 use quorate_testkit::candidate::{boot_time, since};
 use quorate_testkit::last_release;
 use quorate_testkit::node_lock::ExclusiveNodes;
@@ -90,16 +88,7 @@ pub fn released_chart() -> Option<TempDir> {
         quorate_testkit::not_tested("upgrades: there is no image of the released version");
         return None;
     }
-    let folder = tempfile::tempdir().unwrap();
-    let archive =
-        "git archive $(scripts/released.sh --commit) charts/quorate | tar --extract --directory \"$0\"";
-    stdout_of(
-        Command::new("bash")
-            .args(["-o", "pipefail", "-c", archive])
-            .arg(folder.path())
-            .current_dir(repo_root()),
-    );
-    Some(folder)
+    quorate_testkit::released_charts()
 }
 
 #[test]

@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
+use tempfile::TempDir;
+
 use crate::process::stdout_of;
 use crate::{REPOSITORY, not_tested};
 
@@ -20,12 +22,29 @@ pub fn last_release() -> &'static str {
 /// The program of the last release, which is built once for each machine. `None` if the repository's history is
 /// missing, as in an unpacked archive.
 pub fn released_program() -> Option<PathBuf> {
-    let built = script().output().unwrap();
-    let printed = String::from_utf8_lossy(&built.stderr);
-    if built.status.code() == Some(3) {
+    printed_by(&mut script()).map(PathBuf::from)
+}
+
+/// A folder with `charts` and `deploy` of the last release. `None` if the repository's history is missing.
+#[must_use]
+pub fn released_charts() -> Option<TempDir> {
+    let commit = printed_by(script().arg("--commit"))?;
+    let folder = tempfile::tempdir().unwrap();
+    let archive = r#"git archive "$0" charts deploy | tar --extract --directory "$1""#;
+    let mut shell = Command::new("bash");
+    stdout_of(
+        shell.args(["-o", "pipefail", "-c", archive, &commit]).arg(folder.path()).current_dir(REPOSITORY),
+    );
+    Some(folder)
+}
+
+fn printed_by(script: &mut Command) -> Option<String> {
+    let output = script.output().unwrap();
+    let printed = String::from_utf8_lossy(&output.stderr);
+    if output.status.code() == Some(3) {
         not_tested(&format!("upgrades: {printed}"));
         return None;
     }
-    assert!(built.status.success(), "{printed}");
-    Some(PathBuf::from(String::from_utf8(built.stdout).unwrap().trim_end()))
+    assert!(output.status.success(), "{printed}");
+    Some(String::from_utf8(output.stdout).unwrap().trim_end().to_owned())
 }
