@@ -175,6 +175,7 @@ metadata:
     app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/part-of: quorate
     quorate.dev/voters-changed: ""
+    quorate.dev/checked-by: "quorate-0.10.0"
 data:
   quorate.yaml: |
     election: "default-quorate"

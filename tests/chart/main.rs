@@ -34,6 +34,7 @@ mod namespaces;
 mod network_policy;
 mod object_names;
 mod only_voter;
+mod overrides;
 mod platforms;
 mod pod_names;
 mod printed_commands;

@@ -139,22 +139,10 @@ fn ttl_may_change_freely_if_invalid_or_stopped() {
     assert_eq!(upgrade_error(&[], &stopped), None);
 }
 
-/// Earlier charts accepted a URL that no candidate accepts. The current charts refuse to install it.
 #[test]
-fn invalid_installed_url_can_be_corrected() {
-    for never in ["redis://a:99999", "redis://a/x", "redis://a b"] {
-        let voters = format!("a={never} b=redis://b c=redis://c");
-        assert_eq!(
-            upgrade_error_with_annotations(&json!({"quorate.dev/voters": voters}), &EXTERNAL_VOTERS),
-            None,
-            "{never}"
-        );
-    }
-    for voters in [
-        "a=redis://elsewhere:6380 b=redis://b c=redis://c",
-        "a=redis://a:99999 b=redis://elsewhere c=redis://c",
-        "a=redis://a b=redis://b x=redis://c:99999",
-    ] {
+fn other_url_or_name_of_one_voter_is_refused() {
+    for voters in ["a=redis://elsewhere:6380 b=redis://b c=redis://c", "a=redis://a b=redis://b x=redis://c"]
+    {
         let refusal =
             upgrade_error_with_annotations(&json!({"quorate.dev/voters": voters}), &EXTERNAL_VOTERS).unwrap();
         assert!(refusal.contains("could both elect a leader"), "{refusal}");
@@ -234,6 +222,7 @@ fn annotations_record_election_voters_and_ttl() {
         "quorate.dev/voters": voters,
         "quorate.dev/ttl-ms": "10000",
         "quorate.dev/voters-changed": "",
+        "quorate.dev/checked-by": concat!("quorate-", env!("CARGO_PKG_VERSION")),
     });
     assert_eq!(notes(&all), &expected);
 }

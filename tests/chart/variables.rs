@@ -7,6 +7,7 @@ use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
 use super::harness::{object, objects, render_with_bundled_voters};
+use super::overrides::OVERRIDE_FLAGS;
 use super::sidecar::ParentChart;
 use super::work_release::{WorkRelease, variable};
 
@@ -16,8 +17,9 @@ fn container(options: &[&str]) -> Value {
 
 #[test]
 fn every_configuration_flag_becomes_variable() {
-    let keys: Vec<_> = KEYS.iter().filter_map(|key| Some((key.flag?, environment_name(key.path)))).collect();
-    assert!(keys.len() > 25);
+    let keys = KEYS.iter().filter_map(|key| Some((key.flag?, environment_name(key.path))));
+    let keys: Vec<_> = keys.filter(|(flag, _)| !OVERRIDE_FLAGS.contains(flag)).collect();
+    assert!(keys.len() > 20);
     let options: Vec<_> = keys.iter().map(|(flag, _)| format!("{flag}=of{flag}")).collect();
     let container = container(&options.iter().map(String::as_str).collect::<Vec<_>>());
     for (flag, name) in keys {
@@ -27,22 +29,24 @@ fn every_configuration_flag_becomes_variable() {
 
 #[test]
 fn variables_and_flags_give_same_configuration() {
-    let lists = "--election a,b --election=c --voter a=redis://a --voter=b=redis://b --voter c=redis://c";
-    let single = "--election=a --voter=a=redis://a --allow-single-voter --priority 7 --ttl=20s";
-    for flags in [lists, single] {
-        let flags: Vec<_> = flags.split(' ').collect();
-        let print = || {
-            let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
-            command.env_clear().args(["run", "--print-config", "--identity=a"]);
-            command
-        };
-        let container = container(&flags);
-        let variables = container["env"].as_array().unwrap().iter();
-        let variables = variables.filter_map(|one| Some((one["name"].as_str()?, one["value"].as_str()?)));
-        // Comments name the source of each value.
-        let parsed = |command: &mut Command| serde_yaml::from_str::<Value>(&stdout_of(command)).unwrap();
-        assert_eq!(parsed(print().envs(variables)), parsed(print().args(&flags)));
-    }
+    let flags = ["--allow-single-voter", "--priority", "7", "--cluster=east"];
+    let print = || {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+        command.env_clear().args([
+            "run",
+            "--print-config",
+            "--identity=a",
+            "--election=a",
+            "--voter=redis://a",
+        ]);
+        command
+    };
+    let container = container(&flags);
+    let variables = container["env"].as_array().unwrap().iter();
+    let variables = variables.filter_map(|one| Some((one["name"].as_str()?, one["value"].as_str()?)));
+    // Comments name the source of each value.
+    let parsed = |command: &mut Command| serde_yaml::from_str::<Value>(&stdout_of(command)).unwrap();
+    assert_eq!(parsed(print().envs(variables)), parsed(print().args(flags)));
 }
 
 #[test]

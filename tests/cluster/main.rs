@@ -28,6 +28,7 @@ mod modes;
 mod moved_address;
 mod node_pollers;
 mod nodes;
+mod overrides;
 mod own_service;
 mod pipeline;
 mod prometheus;

@@ -56,12 +56,35 @@ could look up. */}}
 {{- end -}}
 {{- end -}}
 
+{{/* The container of the installed sidecars. Returns JSON. Only the parent chart knows the workload, so this searches the namespace for
+one that mounts the ConfigMap. It stops at the first kind that has one, because each kind needs a right of its own. */}}
+{{- define "quorate-sidecar.lookupCandidate" -}}
+{{- $candidate := dict -}}
+{{- range $kind := list "Deployment" "StatefulSet" "DaemonSet" "Pod" -}}
+{{- if not $candidate -}}
+{{- range (lookup (eq $kind "Pod" | ternary "v1" "apps/v1") $kind $.Release.Namespace "").items -}}
+{{- $pod := (.spec.template).spec | default .spec -}}
+{{- range $pod.volumes -}}
+{{- if eq (toString (.configMap).name) (include "quorate-sidecar.fullname" $) -}}
+{{- range $pod.initContainers }}{{ if eq .name (include "quorate-sidecar.alias" $) }}{{ $candidate = . }}{{ end }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $candidate -}}
+{{- end -}}
+
 {{- define "quorate-sidecar.commonAuth" -}}
 {{- .Values.auth | toYaml -}}
 {{- end -}}
 
 {{/* Empty, because only the parent chart knows the number of Pods. */}}
 {{- define "quorate-sidecar.replicas" -}}
+{{- end -}}
+
+{{/* Empty, because injected Pods belong to a release of the chart `quorate`. */}}
+{{- define "quorate-sidecar.servesInjectedPods" -}}
 {{- end -}}
 
 {{/* A sidecar starts no work, so it has no trials. */}}

@@ -218,6 +218,178 @@ values of an earlier version have no list. Returns a JSON list. */}}
   {{- regexSplit `[\s,]+` (default list . | join ",") -1 | compact | uniq | toJson -}}
 {{- end -}}
 
+{{/* An *override* is a flag or a variable that replaces a value which upgrades are checked for. The charts refuse overrides in their
+free-form lists. Charts before 0.10.0 accepted some, so the annotations of their releases may be wrong. */}}
+
+{{/* The flags that are overrides, with the value to set instead. Their variables are overrides, too. */}}
+{{- define "quorate-sidecar.overrideFlags" -}}
+--election: election
+--election-file: elections
+--key-prefix: keyPrefix
+--voter: voters
+--former-voter: formerVoters
+--trust-servers: trustServers
+--ttl: timing.ttl
+--preset: timing.preset
+--config: ""
+{{- end -}}
+
+{{/* The overrides among variables and options, which it takes. Returns a JSON object, by flag. Each has its `source`, which is the flag
+or the variable, the `key` of the chart's value, and the `value` for that key unless the chart cannot know it. */}}
+{{- define "quorate-sidecar.overrides" -}}
+  {{- $variables := dict -}}
+  {{- range index . 0 }}{{ $_ := set $variables (toString .name) . }}{{ end -}}
+  {{- $flagValues := include "quorate-sidecar.flagValues" (index . 1) | fromJson -}}
+  {{- $names := include "quorate-sidecar.flagVariables" . | fromYaml -}}
+  {{- $overrides := dict -}}
+  {{- range $flag, $key := include "quorate-sidecar.overrideFlags" . | fromYaml -}}
+    {{- $name := get $names $flag -}}
+    {{- $isFlag := hasKey $flagValues $name -}}
+    {{- $variable := get $variables $name | default dict -}}
+    {{- $text := $isFlag | ternary (get $flagValues $name) (kindIs "invalid" $variable.value | ternary "" $variable.value) -}}
+    {{- $text = kindIs "string" $text | ternary $text (toJson $text) | trimSuffix "\n" | trimSuffix "\r" -}}
+    {{- /* An empty variable counts as not set. */ -}}
+    {{- if or $isFlag $text $variable.valueFrom -}}
+      {{- $override := dict "source" ($isFlag | ternary $flag $name) "key" $key -}}
+      {{- if contains "\x1e" $text }}{{ $_ := set $override "key" "elections" }}{{ end -}}
+      {{- /* Kubernetes replaces $(NAME) and $$. */ -}}
+      {{- if or (not $text) (regexMatch `\$[($]` $text) (has $flag (list "--config" "--election-file")) -}}
+      {{- else if has $key (list "voters" "formerVoters") -}}
+        {{- with include "quorate-sidecar.parseVoters" $text | fromJsonArray }}{{ $_ := set $override "value" . }}{{ end -}}
+      {{- else -}}
+        {{- $_ := set $override "value" (contains "\x1e" $text | ternary (splitList "\x1e" $text) $text) -}}
+      {{- end -}}
+      {{- $_ := set $overrides $flag $override -}}
+    {{- end -}}
+  {{- end -}}
+  {{- /* Of two settings that exclude each other, a flag beats a variable. Otherwise the TTL beats the preset. */ -}}
+  {{- range list (list "--ttl" "--preset") (list "--election" "--election-file") -}}
+    {{- if and (hasKey $overrides (first .)) (hasKey $overrides (last .)) -}}
+      {{- $isLastStronger := and (hasKey $flagValues (get $names (last .))) (not (hasKey $flagValues (get $names (first .)))) -}}
+      {{- $_ := unset $overrides ($isLastStronger | ternary (first .) (last .)) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- toJson $overrides -}}
+{{- end -}}
+
+{{/* Parses the text of QUORATE_VOTERS. Returns a JSON list, which is empty unless each voter has a URL that values may have. So it
+never has a password. */}}
+{{- define "quorate-sidecar.parseVoters" -}}
+  {{- $voters := list -}}
+  {{- $isValid := true -}}
+  {{- /* Commas also separate the hosts in a URL. */ -}}
+  {{- range regexReplaceAll `[,\s]+([\w.-]+=[a-z+]+://)` (trim . | trimSuffix ",") "\n${1}" | splitList "\n" -}}
+    {{- /* A lone voter without a name is called a. */ -}}
+    {{- $parts := splitn "=" 2 (regexMatch `^[\w.-]+=` . | ternary . (print "a=" .)) -}}
+    {{- $isValid = and $isValid (include "quorate-sidecar.isValidUrl" $parts._1) -}}
+    {{- $voters = append $voters (dict "name" $parts._0 "url" $parts._1) -}}
+  {{- end -}}
+  {{- empty $isValid | ternary list $voters | toJson -}}
+{{- end -}}
+
+{{/* How to give an override's setting as a value. Takes the root and the override. */}}
+{{- define "quorate-sidecar.overrideAdvice" -}}
+  {{- $root := index . 0 -}}
+  {{- $override := index . 1 -}}
+  {{- $path := $root.Chart.IsRoot | ternary "" (print $root.Chart.Name ".") -}}
+  {{- if hasKey $override "value" -}}
+    set {{ $path }}{{ $override.key }} to {{ toRawJson $override.value }}
+  {{- else if $override.key -}}
+    set {{ $path }}{{ $override.key }} to the same (`quorate run --print-config` shows it in a candidate's container)
+  {{- else -}}
+    give the settings of that file as values
+  {{- end -}}
+{{- end -}}
+
+{{/* Refuses overrides in the values. */}}
+{{- define "quorate-sidecar.validateNoOverrides" -}}
+  {{- $work := default dict .Values.work -}}
+  {{- $path := .Chart.IsRoot | ternary "" (print .Chart.Name ".") -}}
+  {{- /* The strongest list comes first. */ -}}
+  {{- range $list := list (list "work.options" list $work.options) (list "extraArgs" list .Values.extraArgs) (list "work.env" $work.env list) (list "extraEnv" .Values.extraEnv list) -}}
+    {{- range include "quorate-sidecar.overrides" (rest $list) | fromJson -}}
+      {{- $note := empty $.Values.renderedOnly | ternary "" ".\nWith renderedOnly, the chart cannot check this step for a release that runs, and any other value can start a second leader: follow docs/kubernetes/platforms.md#move-a-setting-into-its-value" -}}
+      {{- fail (printf "quorate: %s%s has %s, which bypasses the chart's check for changes that can cause two leaders: remove it, and %s%s" $path (first $list) .source (include "quorate-sidecar.overrideAdvice" (list $ .)) $note) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+
+{{/* The installed release, as `quorate.effectiveAnnotations` returns it. Only the first upgrade from a chart that accepted overrides
+reads the candidates. */}}
+{{- define "quorate-sidecar.installedAnnotations" -}}
+  {{- $map := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate-sidecar.fullname" .) -}}
+  {{- $candidate := dict -}}
+  {{- if include "quorate-sidecar.mayHaveOverrides" $map }}{{ $candidate = include "quorate-sidecar.lookupCandidate" . | fromJson }}{{ end -}}
+  {{- include "quorate-sidecar.effectiveAnnotations" (list $map $candidate) -}}
+{{- end -}}
+
+{{/* Not empty if a chart that accepts overrides has written this ConfigMap. The annotation has to match the label, because Helm 3
+leaves it in place when such a chart follows a failed upgrade. */}}
+{{- define "quorate-sidecar.mayHaveOverrides" -}}
+  {{- if and . (ne (dig "metadata" "annotations" "quorate.dev/checked-by" "" .) (dig "metadata" "labels" "helm.sh/chart" "none" .)) }}true{{ end -}}
+{{- end -}}
+
+{{/* The annotations of the installed ConfigMap, corrected by the overrides of the installed candidates. Takes the ConfigMap and a
+candidate's container, either of which may be empty. Returns JSON, with these further keys:
+- `keyPrefix`, and `recordedKeyPrefix` without overrides, because the annotation of the election does not show where the prefix ends;
+- `overrides`, as `quorate.overrides` returns them;
+- `recorded`, the annotations as they are, if `quorate.mayHaveOverrides` holds. */}}
+{{- define "quorate-sidecar.effectiveAnnotations" -}}
+  {{- $map := index . 0 -}}
+  {{- $candidate := index . 1 -}}
+  {{- $recorded := dig "metadata" "annotations" dict $map -}}
+  {{- $effective := deepCopy $recorded -}}
+  {{- $options := list -}}
+  {{- $isOption := true -}}
+  {{- range concat (default list $candidate.command) (default list $candidate.args) -}}
+    {{- $isOption = and $isOption (ne . "--") -}}
+    {{- if $isOption }}{{ $options = append $options . }}{{ end -}}
+  {{- end -}}
+  {{- $overrides := include "quorate-sidecar.overrides" (list $candidate.env $options) | fromJson -}}
+
+  {{- with $qualified := get $recorded "quorate.dev/election" -}}
+    {{- $prefix := (dig "data" "quorate.yaml" "" $map | fromYaml).keyPrefix | toString -}}
+    {{- /* The file may have been edited. */ -}}
+    {{- if not (hasPrefix (print $prefix "/") $qualified) }}{{ $prefix = dir $qualified }}{{ end -}}
+    {{- $_ := set $effective "recordedKeyPrefix" $prefix -}}
+    {{- $name := trimPrefix (print $prefix "/") $qualified -}}
+    {{- /* An agent ignores the names of elections. */ -}}
+    {{- if eq $name " (any name)" }}{{ $overrides = omit $overrides "--election" "--election-file" }}{{ end -}}
+    {{- $voters := get $recorded "quorate.dev/voters" | splitList " > " -}}
+    {{- $lists := dict "voters" (last $voters) "formerVoters" (initial $voters | join "") -}}
+    {{- range $overrides -}}
+      {{- if eq .key "elections" -}}
+        {{- $name = print (trimSuffix " (several)" $name) " (several)" -}}
+      {{- else if not (hasKey . "value") -}}
+      {{- else if eq .key "election" -}}
+        {{- $name = .value -}}
+      {{- else if eq .key "keyPrefix" -}}
+        {{- $prefix = .value -}}
+      {{- else if hasKey $lists .key -}}
+        {{- $_ := set $lists .key (toYaml .value | include "quorate-sidecar.encodeVoterList") -}}
+      {{- else if eq .key "trustServers" -}}
+        {{- $_ := set $effective "quorate.dev/trust-servers" .value -}}
+      {{- else -}}
+        {{- $_ := set $effective "quorate.dev/ttl-ms" (include "quorate-sidecar.presetTtl" .value | default .value | include "quorate-sidecar.milliseconds") -}}
+      {{- end -}}
+    {{- end -}}
+    {{- $_ := set $effective "quorate.dev/election" (print $prefix "/" $name) -}}
+    {{- $_ := set $effective "quorate.dev/voters" (list $lists.formerVoters $lists.voters | compact | join " > ") -}}
+    {{- $_ := set $effective "keyPrefix" $prefix -}}
+    {{- $_ := set $effective "overrides" $overrides -}}
+    {{- if include "quorate-sidecar.mayHaveOverrides" $map }}{{ $_ := set $effective "recorded" $recorded }}{{ end -}}
+  {{- end -}}
+  {{- toJson $effective -}}
+{{- end -}}
+
+{{/* The first override of the installed candidates whose effect the chart cannot know; empty if there is none. The names of several
+elections are never compared. Takes `quorate.effectiveAnnotations`. Returns JSON. */}}
+{{- define "quorate-sidecar.unknownOverride" -}}
+  {{- $unknown := list -}}
+  {{- range .overrides }}{{ if not (or (hasKey . "value") (eq .key "elections")) }}{{ $unknown = append $unknown . }}{{ end }}{{ end -}}
+  {{- with $unknown }}{{ first . | toJson }}{{ end -}}
+{{- end -}}
+
 {{/* The image, user, rollout strategy, probes and variables of a candidate. */}}
 
 {{/* The default of `image.repository` and of `quorate inject`. In a release, scripts/dist.sh writes the published image here. */}}
@@ -340,23 +512,33 @@ whether the Pod becomes unready without a quorum. */}}
 {{- end }}
 {{- end -}}
 
-{{/* The `env` of a candidate, with a variable for each flag of the configuration among its options. `quorate status` in its container
-sees the variables and the file, but not the candidate's flags. Takes the variables and the options. */}}
-{{- define "quorate-sidecar.envWithFlagVariables" -}}
-  {{- $env := index . 0 -}}
-  {{- $options := default list (index . 1) -}}
+{{/* The values of the configuration's flags among options, by the names of their variables. Returns JSON. */}}
+{{- define "quorate-sidecar.flagValues" -}}
+  {{- $options := default list . -}}
   {{- $names := include "quorate-sidecar.flagVariables" . | fromYaml -}}
   {{- $values := dict -}}
   {{- range $index, $option := $options -}}
-    {{- $parts := splitn "=" 2 $option -}}
+    {{- $option = regexReplaceAll `^-c=?(.)` $option "--config=${1}" -}}
+    {{- $parts := splitn "=" 2 (eq $option "-c" | ternary "--config" $option) -}}
     {{- with $name := get $names $parts._0 -}}
       {{- $value := contains "=" $option | ternary $parts._1 (index (append $options "") (add1 $index)) -}}
       {{- if and (eq $option "--allow-single-voter") (ne $value "false") }}{{ $value = "true" }}{{ end -}}
       {{- /* A repeated flag is a list. Names of elections may have commas, so the program separates them by U+001E. */ -}}
       {{- if hasKey $values $name }}{{ $value = print (get $values $name) (eq $name "QUORATE_ELECTION" | ternary "\x1e" ",") $value }}{{ end -}}
-      {{- /* A flag that refers to its own variable needs that variable as it is. */ -}}
-      {{- if not (contains (printf "$(%s)" $name) $value) }}{{ $_ := set $values $name $value }}{{ end -}}
+      {{- $_ := set $values $name $value -}}
     {{- end -}}
+  {{- end -}}
+  {{- toJson $values -}}
+{{- end -}}
+
+{{/* The `env` of a candidate, with a variable for each flag of the configuration among its options. `quorate status` in its container
+sees the variables and the file, but not the candidate's flags. Takes the variables and the options. */}}
+{{- define "quorate-sidecar.envWithFlagVariables" -}}
+  {{- $env := index . 0 -}}
+  {{- $values := dict -}}
+  {{- range $name, $value := include "quorate-sidecar.flagValues" (index . 1) | fromJson -}}
+    {{- /* A flag that refers to its own variable needs that variable as it is. */ -}}
+    {{- if not (contains (printf "$(%s)" $name) $value) }}{{ $_ := set $values $name $value }}{{ end -}}
   {{- end -}}
   {{- /* A flag is stronger than a variable, and server-side apply refuses two variables of one name. */ -}}
   {{- $all := list -}}
@@ -368,48 +550,105 @@ sees the variables and the file, but not the candidate's flags. Takes the variab
   {{- with $all }}{{ include "quorate-sidecar.stringifyValues" . }}{{ end -}}
 {{- end -}}
 
-{{/* Refuses a `helm rollback` to a revision whose voters have been retired.
+{{/* Refuses a `helm rollback` to a revision with another election, key prefix or list of voters.
 
-Each revision has a pre-rollback hook: a ConfigMap that is named after its lists of voters. An upgrade to other lists leaves an
+Each revision has a pre-rollback hook: a ConfigMap that is named after these settings. An upgrade to other settings leaves an
 immutable ConfigMap of that name, so the API server refuses the hook, and Helm stops before it has changed anything. No Pod takes
-part, so the check works during any outage and never delays a rollback. */}}
+part, so the check works during any outage and never delays a rollback. There is only one hook, because Helm would leave a first one
+behind when a second is refused.
+
+The name ends with the revision's *key*, `or-the-election-has-changed.ELECTION-VOTERS`, which has two hashes. Charts before 0.10.0
+have only VOTERS as their key. After a downgrade they accept any key that ends with theirs. */}}
 
 {{/* Not empty if Helm itself installs the release. `helm template` knows no kinds of resources. */}}
 {{- define "quorate-sidecar.hasRollbackGuard" -}}
   {{- if and (.Capabilities.APIVersions.Has "v1/ConfigMap") (not .Values.renderedOnly) }}true{{ end -}}
 {{- end -}}
 
-{{/* A hash of the voters, or `FORMER-VOTERS` during a change. */}}
-{{- define "quorate-sidecar.votersHash" -}}
-  {{- with include "quorate-sidecar.encodedFormerVoters" . }}{{ sha256sum . | trunc 10 }}-{{ end }}{{ include "quorate-sidecar.encodedVoters" . | sha256sum | trunc 10 -}}
+{{/* Hashes a `quorate.votersAnnotation`. During a change of voters the result has two hashes, as `FORMER-VOTERS`. */}}
+{{- define "quorate-sidecar.hashOfVoters" -}}
+  {{- $hashes := list -}}
+  {{- range splitList " > " . }}{{ $hashes = append $hashes (sha256sum . | trunc 10) }}{{ end -}}
+  {{- join "-" $hashes -}}
 {{- end -}}
 
-{{/* Each `quorate.votersHash` that the release has had, separated by blanks. */}}
-{{- define "quorate-sidecar.voterHistory" -}}
-  {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate-sidecar.fullname" .) -}}
-  {{- $earlier := dig "metadata" "annotations" "quorate.dev/voter-history" "" $installed | splitList " " -}}
-  {{- /* The former list always counts, because a rollback to a revision without the annotation drops it. */ -}}
-  {{- with include "quorate-sidecar.encodedFormerVoters" . }}{{ $earlier = append $earlier (sha256sum . | trunc 10) }}{{ end -}}
-  {{- append $earlier (include "quorate-sidecar.votersHash" .) | compact | uniq | join " " -}}
+{{/* The start of a key. Takes the key prefix and the `quorate.qualifiedElection`. */}}
+{{- define "quorate-sidecar.rollbackKeyStart" -}}
+  or-the-election-has-changed.{{ join "\n" . | sha256sum | trunc 10 -}}
 {{- end -}}
 
-{{/* The name of a revision's pre-rollback hook. Helm's error shows only this name, so it states cause and remedy. Takes the root and a
-`quorate.votersHash`. */}}
+{{/* The key of this revision. */}}
+{{- define "quorate-sidecar.rollbackKey" -}}
+  {{- include "quorate-sidecar.rollbackKeyStart" (list .Values.keyPrefix (include "quorate-sidecar.qualifiedElection" .)) }}-{{ include "quorate-sidecar.votersAnnotation" . | include "quorate-sidecar.hashOfVoters" -}}
+{{- end -}}
+
+{{/* The key for the effective settings of the installed release. Takes `quorate.effectiveAnnotations`. */}}
+{{- define "quorate-sidecar.installedRollbackKey" -}}
+  {{- $election := include "quorate-sidecar.unknownOverride" . | empty | ternary (get . "quorate.dev/election") "unknown" -}}
+  {{- include "quorate-sidecar.rollbackKeyStart" (list .keyPrefix $election) }}-{{ get . "quorate.dev/voters" | include "quorate-sidecar.hashOfVoters" -}}
+{{- end -}}
+
+{{/* Each key that the release has had, separated by blanks. Takes the root and `quorate.effectiveAnnotations`. */}}
+{{- define "quorate-sidecar.rollbackKeys" -}}
+  {{- $root := index . 0 -}}
+  {{- $installed := index . 1 -}}
+  {{- $keys := get $installed "quorate.dev/voter-history" | splitList " " -}}
+  {{- /* The installed settings always count, because a rollback drops the keys of later revisions from the annotation. */ -}}
+  {{- $keys = append $keys (include "quorate-sidecar.olderRevisions" . | splitList " " | first) -}}
+  {{- if $installed.keyPrefix }}{{ $keys = append $keys (include "quorate-sidecar.installedRollbackKey" $installed) }}{{ end -}}
+  {{- append $keys (include "quorate-sidecar.rollbackKey" $root) | compact | uniq | join " " -}}
+{{- end -}}
+
+{{/* The key of the last revision that a chart before 0.10.0 has made, a blank, and the key for its effective settings; empty if there
+is no such revision. Takes the root and `quorate.effectiveAnnotations`. */}}
+{{- define "quorate-sidecar.olderRevisions" -}}
+  {{- $root := index . 0 -}}
+  {{- $installed := index . 1 -}}
+  {{- with $installed.recorded -}}
+    {{- $voters := get . "quorate.dev/voters" -}}
+    {{- $isAsRecorded := and (eq $installed.keyPrefix $installed.recordedKeyPrefix) (eq $voters (get $installed "quorate.dev/voters")) -}}
+    {{- /* A rollback would give injected Pods the recorded settings, and the release's own candidates the effective ones. */ -}}
+    {{- $hasOneKey := or $isAsRecorded (not (include "quorate-sidecar.servesInjectedPods" $root)) -}}
+    {{- include "quorate-sidecar.hashOfVoters" $voters }} {{ $hasOneKey | ternary (include "quorate-sidecar.installedRollbackKey" $installed) "none" -}}
+  {{- else -}}
+    {{- get $installed "quorate.dev/older-revisions" -}}
+  {{- end -}}
+{{- end -}}
+
+{{/* Not empty if candidates of a revision may run next to the present ones. Takes its key, the present key and
+`quorate.olderRevisions`. */}}
+{{- define "quorate-sidecar.isRollbackSafe" -}}
+  {{- $key := index . 0 -}}
+  {{- $present := index . 1 -}}
+  {{- $older := index . 2 | splitList " " -}}
+  {{- if eq $key (first $older) -}}
+    {{- $key = last $older -}}
+  {{- else if not (contains "." $key) -}}
+    {{- /* Such a revision has recorded no election, so it counts as having that of the last such revision. */ -}}
+    {{- $key = print (regexFind `^.*\.\w+` (last $older)) "-" $key -}}
+  {{- end -}}
+  {{- /* After a change of voters, candidates with both of its lists follow the new one. */ -}}
+  {{- if has $present (list $key (regexReplaceAll `(\.\w+)-\w+(-\w+)$` $key "${1}${2}")) }}true{{ end -}}
+{{- end -}}
+
+{{/* The name of a revision's pre-rollback hook. Helm's error shows only this name, so it states cause and remedy. Takes the root and
+the revision's key. */}}
 {{- define "quorate-sidecar.rollbackHookName" -}}
   {{- $root := index . 0 -}}
-  {{- $hash := index . 1 -}}
-  {{- include "quorate-sidecar.fullname" $root }}.voters-have-changed-since-this-revision.roll-back-to-the-last-upgrade.{{ $hash -}}
+  {{- $key := index . 1 -}}
+  {{- include "quorate-sidecar.fullname" $root }}.voters-have-changed-since-this-revision.roll-back-to-the-last-upgrade.{{ $key -}}
 {{- end -}}
 
-{{/* The hook of this revision, and the immutable ConfigMaps that block the hooks of revisions with other voters. */}}
+{{/* The hook of this revision, and the immutable ConfigMaps that block the hooks of revisions with other settings. */}}
 {{- define "quorate-sidecar.rollbackGuard" -}}
 {{- if include "quorate-sidecar.hasRollbackGuard" . }}
-{{- $currentHash := include "quorate-sidecar.votersHash" . }}
+{{- $presentKey := include "quorate-sidecar.rollbackKey" . }}
+{{- $installed := include "quorate-sidecar.installedAnnotations" . | fromJson }}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "quorate-sidecar.rollbackHookName" (list . $currentHash) }}
+  name: {{ include "quorate-sidecar.rollbackHookName" (list . $presentKey) }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate-sidecar.labels" . | nindent 4 }}
   annotations:
@@ -418,10 +657,9 @@ metadata:
     helm.sh/hook-delete-policy: hook-succeeded
 data:
   rollback: allowed
-{{- range $hash := include "quorate-sidecar.voterHistory" . | splitList " " }}
-{{- $name := include "quorate-sidecar.rollbackHookName" (list $ $hash) }}
-{{- /* After a change, candidates with both of its lists follow the new one. */}}
-{{- if not (or (eq $hash $currentHash) (hasSuffix (print "-" $currentHash) $hash)) }}
+{{- range $key := include "quorate-sidecar.rollbackKeys" (list . $installed) | splitList " " }}
+{{- $name := include "quorate-sidecar.rollbackHookName" (list $ $key) }}
+{{- if not (include "quorate-sidecar.isRollbackSafe" (list $key $presentKey (include "quorate-sidecar.olderRevisions" (list $ $installed)))) }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -435,10 +673,10 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation
 immutable: true
 data:
-  rollback: refused, because candidates with the voters of that revision could elect a second leader
+  rollback: refused, because candidates with the election or the voters of that revision could elect a second leader
 {{ include "quorate-sidecar.deletionHook" (list $ "v1" (dict "kind" "ConfigMap" "metadata" (dict "name" $name)) "post-delete") }}
 {{- else }}
-{{- /* These voters are in use again. */}}
+{{- /* These settings are in use again. */}}
 {{- with lookup "v1" "ConfigMap" $.Release.Namespace $name }}
 {{ include "quorate-sidecar.deletionHook" (list $ "v1" . "post-install,post-upgrade") }}
 {{- end }}
@@ -465,10 +703,15 @@ data:
   {{- $sum -}}
 {{- end -}}
 
+{{/* The TTL of a preset; empty for any other word. */}}
+{{- define "quorate-sidecar.presetTtl" -}}
+  {{- get (dict "fast" "5s" "lan" "10s" "regions" "30s") . -}}
+{{- end -}}
+
 {{/* The TTL in milliseconds. Bundled voters wait for two TTLs before they stop, so a TTL out of range would hold up its own
 correction. */}}
 {{- define "quorate-sidecar.ttlMilliseconds" -}}
-  {{- $preset := get (dict "fast" "5s" "lan" "10s" "regions" "30s") .Values.timing.preset -}}
+  {{- $preset := include "quorate-sidecar.presetTtl" .Values.timing.preset -}}
   {{- $ttl := include "quorate-sidecar.exactMilliseconds" (default $preset .Values.timing.ttl) | float64 -}}
   {{- if or (lt $ttl 1000.0) (gt $ttl 600000.0) (ne $ttl (floor $ttl)) -}}
     {{- fail (printf "quorate: timing.ttl=%s must be from 1s to 10m, in whole milliseconds" .Values.timing.ttl) -}}
@@ -497,26 +740,22 @@ quorate.dev/trust-servers: {{ . }}
 {{- end }}
 {{- /* Also when empty: after a failed upgrade, Helm 3 would not remove the annotation. */}}
 quorate.dev/voters-changed: {{ default "" .Values.votersChanged | quote }}
+quorate.dev/checked-by: {{ get (include "quorate-sidecar.labels" . | fromYaml) "helm.sh/chart" | quote }}
 {{- if include "quorate-sidecar.hasRollbackGuard" . }}
-quorate.dev/voter-history: {{ include "quorate-sidecar.voterHistory" . | quote }}
+{{- $installed := include "quorate-sidecar.installedAnnotations" . | fromJson }}
+quorate.dev/voter-history: {{ include "quorate-sidecar.rollbackKeys" (list . $installed) | quote }}
+quorate.dev/older-revisions: {{ include "quorate-sidecar.olderRevisions" (list . $installed) | quote }}
 {{- end }}
 {{- end -}}
 
 {{/* Refuses an upgrade that could make two leaders. Under `helm template` the installed release is unknown, and is not
 compared. */}}
 {{- define "quorate-sidecar.validateUpgrade" -}}
-  {{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--former-voter" "formerVoters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
-  {{- range .Values.extraArgs -}}
-    {{- $flag := splitList "=" . | first -}}
-    {{- with get $compared $flag -}}
-      {{- fail (printf "quorate: extraArgs has %s, which bypasses the chart's check for changes that can cause two leaders: set %s" $flag .) -}}
-    {{- end -}}
-  {{- end -}}
-  {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate-sidecar.fullname" .) -}}
-  {{- include "quorate-sidecar.validateAgainstInstalled" (list . (dig "metadata" "annotations" dict $installed)) -}}
+  {{- include "quorate-sidecar.validateNoOverrides" . -}}
+  {{- include "quorate-sidecar.validateAgainstInstalled" (list . (include "quorate-sidecar.installedAnnotations" . | fromJson)) -}}
 {{- end -}}
 
-{{/* Compares the values with the installed release. Takes the root and the annotations of the installed ConfigMap. */}}
+{{/* Compares the values with the installed release. Takes the root and `quorate.effectiveAnnotations`. */}}
 {{- define "quorate-sidecar.validateAgainstInstalled" -}}
   {{- $root := index . 0 -}}
   {{- $installed := index . 1 -}}
@@ -525,9 +764,9 @@ compared. */}}
   {{/* A confirmation counts only for the upgrade that sets it, because `--reuse-values` carries it into all later ones. */}}
   {{- $wasSet := get $installed "quorate.dev/voters-changed" -}}
   {{- $isConfirmed := and (eq $root.Values.votersChanged "iStoppedEverything") (not $wasSet) -}}
-  {{- $staleNote := "" -}}
+  {{- $note := "" -}}
   {{- if $wasSet -}}
-    {{- $staleNote = ".\nvotersChanged is still set from an earlier upgrade, and counts only once. First clear it, in an upgrade with votersChanged=\"\" and without this change. Then set it again" -}}
+    {{- $note = ".\nvotersChanged is still set from an earlier upgrade, and counts only once. First clear it, in an upgrade with votersChanged=\"\" and without this change. Then set it again" -}}
   {{- end -}}
   {{/* Helm refuses it as well, but only after this guard, which would speak of voters. */}}
   {{- $owner := get $installed "meta.helm.sh/release-name" | default $root.Release.Name -}}
@@ -535,34 +774,48 @@ compared. */}}
   {{- if not (or (eq $owner $root.Release.Name) $isEqual $isConfirmed) -}}
     {{- fail (printf "quorate: the objects %s belong to the release %s: set fullnameOverride, so that %s has its own" (include "quorate-sidecar.fullname" $root) $owner $root.Release.Name) -}}
   {{- end -}}
+  {{- with and (not $isConfirmed) (include "quorate-sidecar.unknownOverride" $installed) -}}
+    {{- $override := fromJson . -}}
+    {{- fail (printf "quorate: the installed candidates have %s, whose value the chart cannot compare. To keep it, %s, and upgrade with votersChanged=iStoppedEverything. Candidates may keep running only if nothing changes for them. Otherwise stop them all first (replicas=0), injected ones too%s" $override.source (include "quorate-sidecar.overrideAdvice" (list $root $override)) $note) -}}
+  {{- end -}}
+  {{- range $installed.overrides -}}
+    {{- $note = printf "%s.\nThe installed candidates have %s. To keep its effect, %s" $note .source (include "quorate-sidecar.overrideAdvice" (list $root .)) -}}
+  {{- end -}}
   {{- with get $installed "quorate.dev/voters" -}}
     {{- if and (ne . $set) (not $isConfirmed) -}}
-      {{- include "quorate-sidecar.validateOtherVoters" (list $root . $staleNote) -}}
+      {{- include "quorate-sidecar.validateOtherVoters" (list $root . $note) -}}
     {{- end -}}
   {{- end -}}
   {{- if get $installed "quorate.dev/voters" -}}
     {{- $before := get $installed "quorate.dev/trust-servers" | default "none" -}}
     {{- $trust := include "quorate-sidecar.trustServers" $root | default "none" -}}
     {{- if and (ne $before $trust) (not $isConfirmed) -}}
-      {{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store cannot be elected: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything%s" $before $trust $staleNote) -}}
+      {{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store cannot be elected: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything%s" $before $trust $note) -}}
     {{- end -}}
   {{- end -}}
   {{- with get $installed "quorate.dev/election" -}}
     {{- if and (ne . $name) (not $isConfirmed) -}}
       {{- $advice := include "quorate-sidecar.keepElectionAdvice" (list $root .) -}}
-      {{- fail (printf "quorate: the election is %s and would become %s, and candidates of both names would lead side by side. To keep it, %s. To change it, stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything%s" . $name $advice $staleNote) -}}
+      {{- fail (printf "quorate: the election is %s and would become %s, and candidates of both names would lead side by side. To keep it, %s. To change it, stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything%s" . $name $advice $note) -}}
     {{- end -}}
   {{- end -}}
-  {{- $ttl := include "quorate-sidecar.ttlMilliseconds" $root | int64 -}}
-  {{- with get $installed "quorate.dev/ttl-ms" -}}
-    {{- $before := int64 . -}}
-    {{- $differsTooMuch := or (gt $ttl (mul 2 $before)) (gt $before (mul 2 $ttl)) -}}
-    {{/* No candidate has ever run with a ttl that they refuse. */}}
-    {{- $hasRun := and (ge $before 1000) (le $before 600000) -}}
-    {{- if and $differsTooMuch $hasRun (not $isConfirmed) -}}
-      {{- fail (printf "quorate: the TTL is %d ms and would become %d ms, and candidates that differ by more than a factor of two cannot be elected: change it by at most that factor at a time, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything%s" $before $ttl $staleNote) -}}
+  {{- with get $installed "keyPrefix" -}}
+    {{- if and (ne . $root.Values.keyPrefix) (not $isConfirmed) -}}
+      {{- fail (printf "quorate: keyPrefix is %s and would become %s, and candidates of both prefixes would lead side by side. To change it, stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything%s" . $root.Values.keyPrefix $note) -}}
     {{- end -}}
   {{- end -}}
+  {{- if and (include "quorate-sidecar.isTtlStepTooLarge" (list $root $installed)) (not $isConfirmed) -}}
+    {{- fail (printf "quorate: the TTL is %s ms and would become %s ms, and candidates that differ by more than a factor of two cannot be elected: change it by at most that factor at a time, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything%s" (get $installed "quorate.dev/ttl-ms") (include "quorate-sidecar.ttlMilliseconds" $root) $note) -}}
+  {{- end -}}
+{{- end -}}
+
+{{/* Not empty if the TTL would change by more than a factor of two. Takes the root and the installed annotations. */}}
+{{- define "quorate-sidecar.isTtlStepTooLarge" -}}
+  {{- $ttl := include "quorate-sidecar.ttlMilliseconds" (index . 0) | int64 -}}
+  {{- $before := get (index . 1) "quorate.dev/ttl-ms" | int64 -}}
+  {{- /* No candidate has ever run with a TTL that they refuse. */ -}}
+  {{- $hasRun := and (ge $before 1000) (le $before 600000) -}}
+  {{- if and $hasRun (or (gt $ttl (mul 2 $before)) (gt $before (mul 2 $ttl))) }}true{{ end -}}
 {{- end -}}
 
 {{/* The election with its key prefix, which may change only while no candidate runs. The names in `elections` are not part of it,
@@ -598,7 +851,7 @@ values, and a note for the refusal that asks for `votersChanged`. */}}
 {{- define "quorate-sidecar.validateOtherVoters" -}}
   {{- $root := index . 0 -}}
   {{- $installed := index . 1 | splitList " > " -}}
-  {{- $staleNote := index . 2 -}}
+  {{- $note := index . 2 -}}
   {{- $set := include "quorate-sidecar.encodedVoters" $root -}}
   {{- $former := include "quorate-sidecar.encodedFormerVoters" $root -}}
   {{- $stage := include "quorate-sidecar.voterChangeStage" $root -}}
@@ -617,23 +870,9 @@ values, and a note for the refusal that asks for `votersChanged`. */}}
     {{- else if $stage -}}
       {{- fail (printf "quorate: voterChange.stage=%s is left from an earlier change of voters: clear it" $stage) -}}
     {{- end -}}
-  {{- else if not (include "quorate-sidecar.onlyFixesInvalidUrls" (list (last $installed) $set)) -}}
-    {{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may keep running: stop its old server for good, then upgrade with that value. They may also keep running if a URL gains or loses one Sentinel or node%s" (last $installed) $set $advice $staleNote) -}}
+  {{- else -}}
+    {{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may keep running: stop its old server for good, then upgrade with that value. They may also keep running if a URL gains or loses one Sentinel or node%s" (last $installed) $set $advice $note) -}}
   {{- end -}}
-{{- end -}}
-
-{{/* Not empty if the wanted voters differ from the installed ones only in URLs that candidates refuse. No candidate has run with such
-a URL, whereas older Pods may still use a valid one. Takes both lists, encoded. */}}
-{{- define "quorate-sidecar.onlyFixesInvalidUrls" -}}
-  {{- $installed := index . 0 -}}
-  {{- $wanted := index . 1 -}}
-  {{- $allowed := list -}}
-  {{- range regexReplaceAll ` ([^ =/]+=)` $installed "\n${1}" | splitList "\n" -}}
-    {{- $voter := splitn "=" 2 . -}}
-    {{- $url := $voter._1 | default "" -}}
-    {{- $allowed = append $allowed (include "quorate-sidecar.isValidUrl" $url | empty | ternary (printf `%s=\S+` (regexQuoteMeta $voter._0)) (regexQuoteMeta .)) -}}
-  {{- end -}}
-  {{- if regexMatch (printf "^%s$" (join " " $allowed)) $wanted }}true{{ end -}}
 {{- end -}}
 
 {{/* The stage of a change, as the user has seen it in `quorate status`; usually empty. */}}

@@ -16,6 +16,50 @@ the installed Deployment. */}}
   {{- end -}}
 {{- end -}}
 
+{{/* The container of the installed candidates. Returns JSON. */}}
+{{- define "quorate.lookupCandidate" -}}
+  {{- $candidate := dict -}}
+  {{- range lookup "apps/v1" "Deployment" .Release.Namespace (include "quorate.fullname" .) | dig "spec" "template" "spec" "containers" list -}}
+    {{- if and (not $candidate) (has .name (list "work" "quorate")) }}{{ $candidate = . }}{{ end -}}
+  {{- end -}}
+  {{- toJson $candidate -}}
+{{- end -}}
+
+{{/* Not empty, because injected Pods read a ConfigMap of the release. */}}
+{{- define "quorate.servesInjectedPods" }}true{{ end -}}
+
+{{/* The override that has applied only to the release's own candidates, and whose value would change the configuration of injected
+Pods too much for a rollout; empty if there is none. Takes the root and `quorate.effectiveAnnotations`. */}}
+{{- define "quorate.overrideThatMovesInjectedPods" -}}
+  {{- $root := index . 0 -}}
+  {{- $installed := index . 1 -}}
+  {{- $sources := list -}}
+  {{- with $installed.recorded -}}
+    {{- $hasOtherVoters := ne (include "quorate.votersAnnotation" $root) (get . "quorate.dev/voters") -}}
+    {{- $hasOtherTtl := include "quorate.isTtlStepTooLarge" (list $root .) | empty | not -}}
+    {{- $changes := dict "keyPrefix" (ne $root.Values.keyPrefix $installed.recordedKeyPrefix)
+          "voters" $hasOtherVoters "formerVoters" $hasOtherVoters "timing.ttl" $hasOtherTtl "timing.preset" $hasOtherTtl
+          "trustServers" (ne (include "quorate.trustServers" $root) (get . "quorate.dev/trust-servers")) -}}
+    {{- range $installed.overrides -}}
+      {{- /* Another file of the configuration may have had any of them. */ -}}
+      {{- if or (get $changes .key) (and (not .key) (has true (values $changes))) }}{{ $sources = append $sources .source }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+  {{- with $sources }}{{ first . }}{{ end -}}
+{{- end -}}
+
+{{/* The names of the running Pods that were injected for this release. Takes the root and Pods. Returns a JSON list. */}}
+{{- define "quorate.injectedPodNames" -}}
+  {{- $root := index . 0 -}}
+  {{- $names := list -}}
+  {{- range index . 1 -}}
+    {{- if and (eq (dig "metadata" "labels" "quorate.dev/release" "" .) $root.Release.Name) (include "quorate.isPodRunning" .) -}}
+      {{- $names = append $names .metadata.name -}}
+    {{- end -}}
+  {{- end -}}
+  {{- toJson $names -}}
+{{- end -}}
+
 {{/* The end of an error message: how to keep the installed voters as former voters. Takes the root and the installed voters,
 encoded. */}}
 {{- define "quorate.formerVotersAdvice" -}}
@@ -104,12 +148,7 @@ changes. Takes the root, the namespace, and the result of `quorate.lookupNamespa
   {{- $root := first . -}}
   {{- $namespace := index . 1 -}}
   {{- $found := last . -}}
-  {{- $names := list -}}
-  {{- range $found.pods -}}
-    {{- if and (eq (dig "metadata" "labels" "quorate.dev/release" "" .) $root.Release.Name) (include "quorate.isPodRunning" .) -}}
-      {{- $names = append $names .metadata.name -}}
-    {{- end -}}
-  {{- end -}}
+  {{- $names := include "quorate.injectedPodNames" (list $root $found.pods) | fromJsonArray -}}
   {{- /* A release of the same name may serve the namespace by now. */ -}}
   {{- if and $names (eq (dig "metadata" "annotations" "meta.helm.sh/release-namespace" "" $found.map) $root.Release.Namespace) -}}
     {{- fail (printf "quorate: namespaces no longer has %s, where these Pods use the release: %s. Their work would stop. Keep the namespace in the list, or first stop these Pods or remove their candidates. To cut them off all the same, delete the ConfigMap %s there" $namespace (join ", " $names) $found.map.metadata.name) -}}

@@ -120,23 +120,33 @@ whether the Pod becomes unready without a quorum. */}}
 {{- end }}
 {{- end -}}
 
-{{/* The `env` of a candidate, with a variable for each flag of the configuration among its options. `quorate status` in its container
-sees the variables and the file, but not the candidate's flags. Takes the variables and the options. */}}
-{{- define "quorate.envWithFlagVariables" -}}
-  {{- $env := index . 0 -}}
-  {{- $options := default list (index . 1) -}}
+{{/* The values of the configuration's flags among options, by the names of their variables. Returns JSON. */}}
+{{- define "quorate.flagValues" -}}
+  {{- $options := default list . -}}
   {{- $names := include "quorate.flagVariables" . | fromYaml -}}
   {{- $values := dict -}}
   {{- range $index, $option := $options -}}
-    {{- $parts := splitn "=" 2 $option -}}
+    {{- $option = regexReplaceAll `^-c=?(.)` $option "--config=${1}" -}}
+    {{- $parts := splitn "=" 2 (eq $option "-c" | ternary "--config" $option) -}}
     {{- with $name := get $names $parts._0 -}}
       {{- $value := contains "=" $option | ternary $parts._1 (index (append $options "") (add1 $index)) -}}
       {{- if and (eq $option "--allow-single-voter") (ne $value "false") }}{{ $value = "true" }}{{ end -}}
       {{- /* A repeated flag is a list. Names of elections may have commas, so the program separates them by U+001E. */ -}}
       {{- if hasKey $values $name }}{{ $value = print (get $values $name) (eq $name "QUORATE_ELECTION" | ternary "\x1e" ",") $value }}{{ end -}}
-      {{- /* A flag that refers to its own variable needs that variable as it is. */ -}}
-      {{- if not (contains (printf "$(%s)" $name) $value) }}{{ $_ := set $values $name $value }}{{ end -}}
+      {{- $_ := set $values $name $value -}}
     {{- end -}}
+  {{- end -}}
+  {{- toJson $values -}}
+{{- end -}}
+
+{{/* The `env` of a candidate, with a variable for each flag of the configuration among its options. `quorate status` in its container
+sees the variables and the file, but not the candidate's flags. Takes the variables and the options. */}}
+{{- define "quorate.envWithFlagVariables" -}}
+  {{- $env := index . 0 -}}
+  {{- $values := dict -}}
+  {{- range $name, $value := include "quorate.flagValues" (index . 1) | fromJson -}}
+    {{- /* A flag that refers to its own variable needs that variable as it is. */ -}}
+    {{- if not (contains (printf "$(%s)" $name) $value) }}{{ $_ := set $values $name $value }}{{ end -}}
   {{- end -}}
   {{- /* A flag is stronger than a variable, and server-side apply refuses two variables of one name. */ -}}
   {{- $all := list -}}

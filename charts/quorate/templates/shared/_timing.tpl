@@ -16,10 +16,15 @@
   {{- $sum -}}
 {{- end -}}
 
+{{/* The TTL of a preset; empty for any other word. */}}
+{{- define "quorate.presetTtl" -}}
+  {{- get (dict "fast" "5s" "lan" "10s" "regions" "30s") . -}}
+{{- end -}}
+
 {{/* The TTL in milliseconds. Bundled voters wait for two TTLs before they stop, so a TTL out of range would hold up its own
 correction. */}}
 {{- define "quorate.ttlMilliseconds" -}}
-  {{- $preset := get (dict "fast" "5s" "lan" "10s" "regions" "30s") .Values.timing.preset -}}
+  {{- $preset := include "quorate.presetTtl" .Values.timing.preset -}}
   {{- $ttl := include "quorate.exactMilliseconds" (default $preset .Values.timing.ttl) | float64 -}}
   {{- if or (lt $ttl 1000.0) (gt $ttl 600000.0) (ne $ttl (floor $ttl)) -}}
     {{- fail (printf "quorate: timing.ttl=%s must be from 1s to 10m, in whole milliseconds" .Values.timing.ttl) -}}
