@@ -88,9 +88,15 @@ fn elected_minutes(start: &JobStart) -> [u64; 2] {
     [end.saturating_sub(CLOCK_TOLERANCE).max(began), end].map(minute)
 }
 
+/// Whether nothing has kept this run from writing its entry in the history.
+fn could_write_entry(history: &History, run: &Tenure) -> bool {
+    let recording = run.span.start..run.span.start + RECORDING_TIME;
+    !has_kill_or_shutdown(history, &recording, |hit| hit == run.host)
+        && Health::of_host(history, run.host).excuse(&recording).is_none()
+}
+
 /// Whether `start` has to find the run `first` in the history, as one of another host in the same minute.
 fn must_find_in_history(history: &History, start: &JobStart, first: &Tenure) -> bool {
-    let recording = first.span.start..first.span.start + RECORDING_TIME;
     let reading = start.span.start..start.span.end + Duration::from_millis(1);
     let is_same_minute = history.job_starts.iter().any(|other| {
         other.process == first.process
@@ -99,9 +105,8 @@ fn must_find_in_history(history: &History, start: &JobStart, first: &Tenure) -> 
     });
     is_same_minute
         && first.host != start.host
-        && recording.end <= start.span.start
-        && !has_kill_or_shutdown(history, &recording, |hit| hit == first.host)
-        && Health::of_host(history, first.host).excuse(&recording).is_none()
+        && first.span.start + RECORDING_TIME <= start.span.start
+        && could_write_entry(history, first)
         && Health::of_host(history, start.host).excuse(&reading).is_none()
 }
 
@@ -137,12 +142,17 @@ fn excuse_for_repeat(history: &History, start: &JobStart, first: &Tenure) -> Opt
         .filter(|(span, fault)| matches!(fault, Fault::Stall(_)) && overlap(span, &start.span));
     let began = stalls.map(|(span, _)| span.end).fold(start.span.start, Duration::max);
     let since_first = first.span.start..start.span.end;
+    // After any restart, a voter discards its record of the holder. It keeps only the history.
+    let erases_run =
+        |data| matches!(data, RestartData::Older | RestartData::Lost) || !could_write_entry(history, first);
     let keeps_data = |voter| {
-        history.side_of(first, voter).is_none_or(|side| history.leads_to(start.host, voter, side, &start.span))
-        && !history.faults.iter().any(|(span, fault)| {
-            matches!(*fault, Fault::VoterRestart(hit, RestartData::Older | RestartData::Lost) if hit == voter)
-                && overlap(span, &since_first)
-        })
+        history
+            .side_of(first, voter)
+            .is_none_or(|side| history.leads_to(start.host, voter, side, &start.span))
+            && !history.faults.iter().any(|(span, fault)| {
+                matches!(*fault, Fault::VoterRestart(hit, data) if hit == voter && erases_run(data))
+                    && overlap(span, &since_first)
+            })
     };
     let mut grants = history.grants.iter().filter(|grant| grant.process == first.process);
     let has_trace = grants.clone().all(|grant| keeps_data(grant.voter))

@@ -98,6 +98,13 @@ fn job_does_not_blame_reservation_of_run_that_has_ended() {
     simulate(&["run", "613", "1"]);
 }
 
+/// The first host is cut off before it has written its entry in the history.
+#[test]
+#[ignore = "tier 3"]
+fn job_may_repeat_run_whose_only_record_restart_has_discarded() {
+    simulate(&["run", "101855", "1"]);
+}
+
 #[test]
 fn job_hears_all_voters_before_it_blames_a_reservation() {
     simulate(&["run", "17994500005421", "1"]);
