@@ -113,7 +113,7 @@ impl Parent {
         )
     }
 
-    /// The ConfigMap and the candidate's container of a release with these values.
+    /// The `ConfigMap` and the candidate's container of a release with these values.
     fn install(&self, more: &Value) -> Value {
         let all = objects(&self.render("helm-4", more, &Value::Null).unwrap());
         let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];

@@ -62,7 +62,7 @@ impl<'a> TwoCharts<'a> {
     }
 
     fn error(&self, command: &str) -> String {
-        let error = outcome(self.terminal.command(command).output().unwrap()).expect_err(command);
+        let error = outcome(self.terminal.command(command).output().unwrap()).unwrap_err();
         println!("$ {command}\n{error}");
         error
     }

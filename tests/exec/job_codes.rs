@@ -156,7 +156,9 @@ fn run(line: Line, event: Event) -> (Option<i32>, String) {
 
     if !event.prevents_start() {
         fixture.wait_for_file("begun");
-        guardian().into_iter().for_each(|guardian| event.happen(&fixture, &job, guardian));
+        if let Some(guardian) = guardian() {
+            event.happen(&fixture, &job, guardian);
+        }
     } else if matches!(line, Line::OnExitExit | Line::ProcessOne) {
         send_signal(guardian().unwrap(), Signal::SIGTERM);
     }

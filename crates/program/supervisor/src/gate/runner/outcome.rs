@@ -77,12 +77,12 @@ impl RunRules {
         use RunKind::{Job, Service};
 
         match (outcome, self.kind, self.on_conflict) {
-            (Command(code) | Failed(code), ..) => code,
             (Stopped(_), Job { .. }, _) => code::JOB_STOPPED,
             (ShutDown, ..) if self.is_shutdown_success => 0,
             (NotElected(Itself), ..) if self.acquire == super::Acquire::Forever => code::CONFIGURATION,
             (NotElected(NoQuorum | Reserved), ..) => code::NO_QUORUM,
-            (NotElected(Holder | EarlierRun | Itself), _, OnConflict::Code(code)) => code,
+            (Command(code) | Failed(code), ..)
+            | (NotElected(Holder | EarlierRun | Itself), _, OnConflict::Code(code)) => code,
             (NotElected(Holder), _, OnConflict::Skip)
             | (NotElected(EarlierRun | Itself), Service { .. }, OnConflict::Skip) => 0,
             (NotElected(Holder | EarlierRun | Itself | Other) | ShutDown, ..)
