@@ -94,7 +94,8 @@ fn debug_log_explains_unexpired_lease_of_crashed_leader() {
 #[test]
 fn debug_log_explains_pause() {
     let (_voters, urls) = voters_with_password(TTL);
-    let mut pause = process::quorate(&["pause", "--election=orders", "--for=1h"], urls.clone());
+    let mut pause =
+        process::quorate(&["pause", "--election=orders", "--for=1h", "--allow-unused"], urls.clone());
     stdout_of(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s"));
     assert_log_explains(PAUSED, urls);
 }

@@ -176,7 +176,7 @@ fn pause_fails_until_reservation_has_ended() {
                     assert!(code == Some(75) && !text.contains("nobody leads"), "{text}");
 
                     end_reservation(&voters, "orders");
-                    let (code, text) = run(&voters, &["pause", target, "--for=1h"]);
+                    let (code, text) = run(&voters, &["pause", target, "--for=1h", "--allow-unused"]);
                     assert_eq!(code, Some(0), "{text}");
                 });
             }

@@ -207,7 +207,7 @@ fn missing_hscan_permission_is_reported() {
 fn listing_finds_candidates_in_redis_cluster() {
     let cluster = Cluster::new(Version::Valkey81);
     let fixture = ListingFixture { voters: Voters::new(0), urls: vec![("a", cluster.url())] };
-    fixture.succeeds(&["pause", "--all", "--for=1h", "--allow-single-voter"]);
+    fixture.succeeds(&["pause", "--all", "--for=1h", "--allow-single-voter", "--allow-unused"]);
     let _candidate =
         Launch::new("one", fixture.urls.clone(), TTL).flag("--allow-single-voter", "true").start();
     eventually("it is listed", || {

@@ -64,7 +64,7 @@ fn pause_limit_still_allows_extension_and_switchover() {
     let _candidates = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
     let refused = run_for_election("billing", &voters, &["pause", "--for=1h"]);
     assert!(refused.code == Some(1) && refused.err.contains("the limit is 90"), "{refused:?}");
-    assert_eq!(run_for_election("tenant-7", &voters, &["pause", "--for=2h"]).code, Some(0));
+    assert_eq!(run_for_election("tenant-7", &voters, &["pause", "--for=2h", "--allow-unused"]).code, Some(0));
     wait_until_eligible(&voters, "b");
     assert_eq!(quorate("switchover", &voters, &["--to=b"]).code, Some(0));
 }
