@@ -76,6 +76,19 @@ fn reuse_values_keeps_options_that_look_derived_in_last_release() {
 }
 
 #[test]
+fn reuse_values_keeps_nested_job_of_last_release_and_gives_reason_for_nested_service() {
+    let reuse = |script: &str| {
+        let mut billing = objects(&fixture("0.9.0")).remove(0);
+        let command = billing["spec"]["template"]["spec"]["containers"][0]["command"].as_array_mut().unwrap();
+        command.extend(["sh", "-c", script].map(Value::from));
+        inject(billing.to_string().as_bytes(), &["--reuse-values"])
+    };
+    succeeded(reuse("quorate exec -c /m.yaml --on-exit exit -- ./m && ./s"));
+    let refusal = stderr_text(&reuse("quorate exec --election a --listen 127.0.0.1:0 -- ./helper & ./s"));
+    assert!(refusal.contains("`quorate exec` that may be a service"), "{refusal}");
+}
+
+#[test]
 fn reuse_values_does_not_mistake_injection_without_state_volume_for_no_trials() {
     let flags = ["--reuse-values", "--only=deployment/billing"];
     let refused = inject(&fixture("0.1.0"), &flags);

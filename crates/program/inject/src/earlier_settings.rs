@@ -6,6 +6,7 @@
 pub(crate) mod changes;
 mod unrecorded;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use quorate_config::split_voters;
@@ -15,15 +16,35 @@ use crate::injected_workload::InjectedWorkload;
 use crate::record::{Choices, InjectionRecord};
 use crate::views::Volume;
 use crate::workload::Workload;
-use crate::{GivenOptions, Mode, Readiness, Settings, Traffic, Voters};
+use crate::{GivenOptions, Mode, Readiness, Refusal, Settings, SettingsSource, Traffic, Voters};
 
 /// Recovers the settings of the workload's injection. Returns `None` if there is no injection, or if it lacks
 /// parts that every injection has, as after later edits.
 pub(crate) fn recover(workload: &Workload) -> Option<Settings> {
+    try_recover(workload).ok()?
+}
+
+/// The settings of the workload's injection, as by [`recover`], and those that `source` makes of them.
+pub(crate) fn with_next<'a>(
+    workload: &Workload,
+    source: &'a dyn SettingsSource,
+) -> Result<(Option<Settings>, Cow<'a, Settings>), Refusal> {
+    let earlier = try_recover(workload);
+    match source.settings(earlier.as_ref().ok().and_then(Option::as_ref)) {
+        // Complete flags may avoid what has kept the earlier settings from being read.
+        Ok(next) => Ok((earlier.unwrap_or_default(), next)),
+        Err(problem) => Err(earlier.err().unwrap_or(Refusal::Settings(problem))),
+    }
+}
+
+/// Fails if the settings cannot be read because this version refuses the workload.
+fn try_recover(workload: &Workload) -> Result<Option<Settings>, Refusal> {
     let mut original = workload.clone();
-    let record = InjectionRecord::undo(&mut original).ok()??;
+    let Some(record) = InjectionRecord::undo(&mut original)? else { return Ok(None) };
     let injected = InjectedWorkload { workload, record: &record };
-    let mut settings = base_settings(injected)?;
+    let Some((mut settings, words)) = base_settings(injected).zip(injected.option_words()) else {
+        return Ok(None);
+    };
     let free_port = candidate::choose_port(original.pod(), None).ok();
     settings.port = settings.port.filter(|port| Some(*port) != free_port);
 
@@ -34,9 +55,12 @@ pub(crate) fn recover(workload: &Workload) -> Option<Settings> {
         settings.images.extend(image.map(|name| (name, Ok(recorded.config.clone()))));
     }
 
-    let Choices { derived, no_health, no_trials, has_pull_policy } =
-        record.choices.clone().or_else(|| unrecorded::choices(injected, &original, &settings))?;
-    let all = GivenOptions::parse(injected.option_words()?);
+    let choices = match &record.choices {
+        Some(choices) => Some(choices.clone()),
+        None => unrecorded::choices(injected, &original, &settings)?,
+    };
+    let Some(Choices { derived, no_health, no_trials, has_pull_policy }) = choices else { return Ok(None) };
+    let all = GivenOptions::parse(words);
     settings.options = all.filtered(|option| !derived.contains(&option.flag));
     settings.converts_probes = !no_health;
     settings.allows_trials = !no_trials;
@@ -44,7 +68,7 @@ pub(crate) fn recover(workload: &Workload) -> Option<Settings> {
     if settings.options.has("--trust-servers") {
         settings.trust_servers = None;
     }
-    Some(settings)
+    Ok(Some(settings))
 }
 
 /// The volumes that the injection has added.

@@ -50,8 +50,7 @@ impl<'a> Injection<'a> {
     pub(crate) fn edit(&mut self, workload: &mut Workload, report: &mut Report) -> Result<(), Refusal> {
         let before = workload.clone();
         let former = InjectionRecord::undo(workload)?;
-        let earlier = earlier_settings::recover(&before);
-        let settings = self.source.settings(earlier.as_ref()).map_err(Refusal::Settings)?;
+        let (earlier, settings) = earlier_settings::with_next(&before, self.source)?;
         guard::refuse_unclear_pod(before.template(), settings.mode)?;
         if former.is_some() && earlier.is_none() {
             report.warn(

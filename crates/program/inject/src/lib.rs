@@ -148,8 +148,7 @@ pub fn needed_images(
     edit_workloads(manifests, only, false, &Neighbours::default(), |workload, _| {
         let mut original = workload.clone();
         let recorded = InjectionRecord::undo(&mut original)?.and_then(|former| former.image);
-        let earlier = earlier_settings::recover(workload);
-        let settings = source.settings(earlier.as_ref()).map_err(Refusal::Settings)?;
+        let (_, settings) = earlier_settings::with_next(workload, source)?;
         let needed = candidate::needed_image(&original, &settings);
         // An image that is pinned by digest cannot have changed since it was recorded.
         images.extend(needed.filter(|image| {

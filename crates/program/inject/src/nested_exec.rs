@@ -23,7 +23,7 @@ pub(crate) fn without_exec_wrapper(command: &[Value]) -> Vec<Value> {
 /// Fails if `command`, followed by the container's `args`, has a `quorate exec` that may be a service.
 pub(crate) fn refuse_service(container: Container, command: &[Value]) -> Result<(), Refusal> {
     // With `--on-exit exit` alone, `exec` takes the port and the variables of a service.
-    let is_job = |options: &GivenOptions| options.gives_up() || options.is_job() && options.has("--election");
+    let is_job = |options: &GivenOptions| options.gives_up() || options.is_job() && has_own_election(options);
     if options_of_each_exec(container, command).iter().all(is_job) {
         return Ok(());
     }
@@ -33,7 +33,6 @@ pub(crate) fn refuse_service(container: Container, command: &[Value]) -> Result<
 /// Checks the command that the candidate is about to wrap.
 pub(crate) fn check(work: Container, command: &[Value], report: &mut Report) -> Result<(), Refusal> {
     refuse_service(work, command)?;
-    let has_own_election = |options: &GivenOptions| options.has("--election") || options.has("--config");
     if options_of_each_exec(work, command).iter().all(has_own_election) {
         return Ok(());
     }
@@ -50,6 +49,11 @@ pub(crate) fn check(work: Container, command: &[Value], report: &mut Report) -> 
 /// Whether the word names the program `quorate`.
 pub(crate) fn is_quorate(program: &str) -> bool {
     program.rsplit('/').next() == Some("quorate")
+}
+
+/// Whether an `exec` names an election, or a file that may name one.
+fn has_own_election(options: &GivenOptions) -> bool {
+    options.has("--election") || options.has("--config")
 }
 
 fn is_exec(words: &[&str]) -> bool {

@@ -5,23 +5,25 @@
 use crate::injected_workload::InjectedWorkload;
 use crate::record::Choices;
 use crate::workload::Workload;
-use crate::{GivenOptions, Mode, Report, Settings, candidate};
+use crate::{GivenOptions, Mode, Refusal, Report, Settings, candidate};
 
 /// `original` is the workload without its candidate, and `settings` are those without options.
+///
+/// Returns `None` if the command has lost the candidate. Fails if this version would not inject `original`.
 pub(super) fn choices(
     injected: InjectedWorkload,
     original: &Workload,
     settings: &Settings,
-) -> Option<Choices> {
+) -> Result<Option<Choices>, Refusal> {
     let mut plain = original.clone();
-    let record = candidate::add(&mut plain, settings, &mut Report::default()).ok()?;
-    let mut usual = InjectedWorkload { workload: &plain, record: &record }.option_words()?;
+    let record = candidate::add(&mut plain, settings, &mut Report::default())?;
+    let usual = InjectedWorkload { workload: &plain, record: &record }.option_words();
+    let Some((mut usual, words)) = usual.zip(injected.option_words()) else { return Ok(None) };
     if settings.mode == Mode::Sidecar {
         // The injection adds this option if the user gives `--health-probe`.
         usual.push("--probe-host=$(POD_IP)");
     }
 
-    let words = injected.option_words()?;
     let (derived, given) = words.split_at(count_derived_words(&words, &usual));
     let flags = |words: &[&str]| -> Vec<String> {
         GivenOptions::parse(words.iter().copied()).iter().map(|option| option.flag.clone()).collect()
@@ -33,14 +35,14 @@ pub(super) fn choices(
     let with_options = Settings { options: GivenOptions::parse(given.iter().copied()), ..settings.clone() };
     let added = injected.added_container();
 
-    Some(Choices {
+    Ok(Some(Choices {
         derived: flags(derived),
         no_health: is_left_out(is_for_probe),
         no_trials: with_options.has_rollout_trials() && is_left_out(|flag| flag == "--revision"),
         has_pull_policy: added
             .image_pull_policy()
             .is_some_and(|policy| policy != default_pull_policy(&settings.image)),
-    })
+    }))
 }
 
 /// How many of the first `words` came from the injection. `usual` are the words of an injection without options.
