@@ -184,10 +184,8 @@ fn assert_guard_holds(mode: Mode) {
 
         for (list, values) in lists(mode, &setting) {
             let refusal = present.refusal(&values, &Value::Null);
-            assert!(
-                refusal.contains(&format!("quorate.{list} has ")) && refusal.contains(&advice),
-                "{refusal}"
-            );
+            assert!(refusal.contains(&format!("quorate.{list} has ")), "{refusal}");
+            assert_eq!(refusal.contains(&advice), has_effect, "{refusal}");
 
             // The last release refuses the flags in `extraArgs` itself.
             let Some(released) = released.as_ref().filter(|_| list != "extraArgs") else { continue };
@@ -311,6 +309,7 @@ fn unreadable_installed_override_needs_confirmation_and_shows_no_password() {
         json!({"extraEnv": [{"name": "QUORATE_KEY_PREFIX", "valueFrom": from_map}]}),
         options("--election=$(POD_NAMESPACE)"),
         options("-c /other.yaml"),
+        options("$(OPT)"),
         variable("QUORATE_VOTERS", "a=redis://:hunter2@a,b=redis://b,c=redis://c"),
         variable("QUORATE_VOTERS", "a=redis://a?password=x,hunter2=redis://b"),
     ] {
@@ -328,4 +327,88 @@ fn slash_cannot_move_between_prefix_and_election() {
     let installed = present.install(&json!({"keyPrefix": "shop", "election": "east/orders"}));
     let refusal = present.refusal(&json!({"keyPrefix": "shop/east", "election": "orders"}), &installed);
     assert!(refusal.contains("keyPrefix is shop and would become shop/east"), "{refusal}");
+}
+
+/// Does to the values what a refusal says: empties the lists that it names, and sets each value.
+fn follow(refusal: &str, mut values: Value) -> Value {
+    fn at<'a>(values: &'a mut Value, path: &str) -> &'a mut Value {
+        path.split('.').fold(values, |value, key| &mut value[key])
+    }
+    for list in ["work.options", "work.env", "extraArgs", "extraEnv"] {
+        if refusal.contains(&format!("quorate.{list} has ")) {
+            *at(&mut values, list) = json!([]);
+        }
+    }
+    for step in refusal.replace(".\n", "\n").split(" set quorate.").skip(1) {
+        let (path, rest) = step.split_once(" to ").unwrap();
+        let value = serde_json::Deserializer::from_str(rest).into_iter().next().unwrap();
+        *at(&mut values, path) = value.unwrap_or_else(|_| panic!("{refusal}"));
+    }
+    values
+}
+
+#[test]
+fn following_the_advice_renders_what_has_run() {
+    let preset = variable("QUORATE_TIMING_PRESET", "fast")["extraEnv"].take();
+    let ttl = variable("QUORATE_TIMING_TTL", "20s")["extraEnv"].take();
+    let name = variable("QUORATE_ELECTION", "b")["extraEnv"].take();
+    let list = variable("QUORATE_VOTERS", "x=redis://x,y=redis://y,z=redis://z")["extraEnv"].take();
+    let bundled = json!({"enabled": true, "existingSecret": "login"});
+    let auth =
+        json!({"existingSecret": "login", "username": "quorate", "previousPasswordKey": "previousPassword"});
+    let fast = json!({"timing": {"preset": "fast"}});
+    for (mode, mut values, has_run) in [
+        (Mode::Exec, json!({"timing": {"ttl": "20s"}, "work": {"options": ["--preset", "fast"]}}), &fast),
+        (Mode::Sidecar, json!({"timing": {"ttl": "20s"}, "extraEnv": preset}), &fast),
+        (Mode::Exec, json!({"extraEnv": ttl, "work": {"options": ["--preset=fast"]}}), &fast),
+        (Mode::Exec, json!({"elections": ["x", "y"], "extraEnv": name}), &json!({"election": "b"})),
+        (
+            Mode::Exec,
+            json!({"extraEnv": name, "work": {"options": ["--election=c"]}}),
+            &json!({"election": "c"}),
+        ),
+        (
+            Mode::Exec,
+            json!({"extraEnv": name, "work": {"env": [{"name": "QUORATE_ELECTION", "value": ""}]}}),
+            &json!({}),
+        ),
+        (
+            Mode::Standalone,
+            json!({"voters": [], "bundledVoters": bundled, "extraEnv": list}),
+            &json!({"voters": voters("xyz"), "auth": auth}),
+        ),
+        (
+            Mode::Exec,
+            options("--voter=x=redis://x --allow-single-voter"),
+            &json!({"voters": voters("x"), "allowSingleVoter": true}),
+        ),
+    ] {
+        let present = Parent::new(repo_root(), mode);
+        values["renderedOnly"] = true.into();
+        let refusal = present.refusal(&values, &Value::Null);
+        let followed = present.install(&follow(&refusal, values));
+        assert_eq!(followed[0]["data"], present.install(has_run)[0]["data"], "{refusal}");
+    }
+}
+
+#[test]
+fn flag_cannot_take_its_name_from_variable() {
+    for mode in [Mode::Exec, Mode::Standalone, Mode::Sidecar] {
+        let present = Parent::new(repo_root(), mode);
+        let with = |words: &str| {
+            let values = options(words);
+            if mode.has_work() { values } else { json!({"extraArgs": values["work"]["options"]}) }
+        };
+        for words in [
+            "$(OPT)",
+            "--$(OPT)=hunter2",
+            "--identity=x $(OPT)",
+            "--once $(OPT)",
+            "--allow-single-voter $(OPT)",
+        ] {
+            let refusal = present.refusal(&with(words), &Value::Null);
+            assert!(refusal.contains("$(OPT), which bypasses") && !refusal.contains("hunter2"), "{refusal}");
+        }
+        present.assert_accepts(&with("--identity $(POD_NAME) --cluster=$(ZONE)"), &Value::Null);
+    }
 }

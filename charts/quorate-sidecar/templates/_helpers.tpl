@@ -87,6 +87,10 @@ one that mounts the ConfigMap. It stops at the first kind that has one, because 
 {{- define "quorate-sidecar.servesInjectedPods" -}}
 {{- end -}}
 
+{{/* Empty, because the library has no bundled voters. */}}
+{{- define "quorate-sidecar.ownVotersAdvice" -}}
+{{- end -}}
+
 {{/* A sidecar starts no work, so it has no trials. */}}
 {{- define "quorate-sidecar.hasTrials" -}}
 {{- end -}}

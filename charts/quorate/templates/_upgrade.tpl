@@ -73,6 +73,22 @@ encoded. */}}
   {{- end -}}
 {{- end -}}
 
+{{/* The end of `quorate.overrideAdvice` for a list of voters that replaces bundled ones, or has used their login. Takes the root, the
+key of that list, and the path of the chart's values. */}}
+{{- define "quorate.ownVotersAdvice" -}}
+  {{- $root := index . 0 -}}
+  {{- $key := index . 1 -}}
+  {{- $path := index . 2 -}}
+  {{- if not (include "quorate.hasOwnVoters" $root) -}}
+    , and set {{ $path }}auth to {{ include "quorate.bundledAuth" $root | fromYaml | toRawJson }}
+  {{- end -}}
+  {{- if and (eq $key "voters") (include "quorate.usesBundledVoters" $root) -}}
+    , and set {{ $path }}bundledVoters.enabled to false (that removes the bundled voters: if the list names one of them, set none of these values, and change the voters with all candidates stopped)
+  {{- else if and (eq $key "formerVoters") $root.Values.bundledVoters.formerReplicas -}}
+    , and set {{ $path }}bundledVoters.formerReplicas to 0
+  {{- end -}}
+{{- end -}}
+
 {{/* The names of the former voters that the new list leaves out, separated by blanks. */}}
 {{- define "quorate.retiredVoterNames" -}}
   {{- $names := list -}}

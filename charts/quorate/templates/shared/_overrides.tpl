@@ -15,8 +15,9 @@ free-form lists. Charts before 0.10.0 accepted some, so the annotations of their
 {{- end -}}
 
 {{/* The overrides among variables and options, which it takes. Returns a JSON object, by flag. Each has its `source`, which is the flag
-or the variable, the `key` of the chart's value, and the `value` for that key unless the chart cannot know it. */}}
-{{- define "quorate.overrides" -}}
+or the variable, the `key` of the chart's value, and the `value` for that key unless the chart cannot know it. An option whose name
+comes from a variable may be any flag, so it has no key, and is listed under that name. */}}
+{{- define "quorate.givenOverrides" -}}
   {{- $variables := dict -}}
   {{- range index . 0 }}{{ $_ := set $variables (toString .name) . }}{{ end -}}
   {{- $flagValues := include "quorate.flagValues" (index . 1) | fromJson -}}
@@ -42,10 +43,23 @@ or the variable, the `key` of the chart's value, and the `value` for that key un
       {{- $_ := set $overrides $flag $override -}}
     {{- end -}}
   {{- end -}}
+  {{- $isValue := false -}}
+  {{- range index . 1 -}}
+    {{- $name := splitList "=" . | first -}}
+    {{- if and (contains "$(" $name) (not $isValue) }}{{ $_ := set $overrides $name (dict "source" $name "key" "") }}{{ end -}}
+    {{- /* These flags need no value, so a flag may follow them. */ -}}
+    {{- $isValue = and (regexMatch `^(-c|--[a-z][a-z-]*)$` .) (not (has . (list "--once" "--allow-single-voter" "--print-config"))) -}}
+  {{- end -}}
+  {{- toJson $overrides -}}
+{{- end -}}
+
+{{/* Those of `quorate.givenOverrides` that take effect. */}}
+{{- define "quorate.overrides" -}}
+  {{- $overrides := include "quorate.givenOverrides" . | fromJson -}}
   {{- /* Of two settings that exclude each other, a flag beats a variable. Otherwise the TTL beats the preset. */ -}}
   {{- range list (list "--ttl" "--preset") (list "--election" "--election-file") -}}
     {{- if and (hasKey $overrides (first .)) (hasKey $overrides (last .)) -}}
-      {{- $isLastStronger := and (hasKey $flagValues (get $names (last .))) (not (hasKey $flagValues (get $names (first .)))) -}}
+      {{- $isLastStronger := and (eq (get $overrides (last .)).source (last .)) (ne (get $overrides (first .)).source (first .)) -}}
       {{- $_ := unset $overrides ($isLastStronger | ternary (first .) (last .)) -}}
     {{- end -}}
   {{- end -}}
@@ -67,30 +81,54 @@ never has a password. */}}
   {{- empty $isValid | ternary list $voters | toJson -}}
 {{- end -}}
 
-{{/* How to give an override's setting as a value. Takes the root and the override. */}}
+{{/* How to give an override's setting as values, including those values that would undo or contradict it. Takes the root and the
+override. */}}
 {{- define "quorate.overrideAdvice" -}}
   {{- $root := index . 0 -}}
   {{- $override := index . 1 -}}
+  {{- $key := $override.key -}}
   {{- $path := $root.Chart.IsRoot | ternary "" (print $root.Chart.Name ".") -}}
   {{- if hasKey $override "value" -}}
-    set {{ $path }}{{ $override.key }} to {{ toRawJson $override.value }}
-  {{- else if $override.key -}}
-    set {{ $path }}{{ $override.key }} to the same (`quorate run --print-config` shows it in a candidate's container)
+    set {{ $path }}{{ $key }} to {{ toRawJson $override.value }}
+  {{- else if $key -}}
+    set {{ $path }}{{ $key }} to the same (`quorate run --print-config` shows it in a candidate's container)
+  {{- else if contains "$(" $override.source -}}
+    write out the flag that it stands for, as --FLAG=VALUE, of which only VALUE may come from a variable
   {{- else -}}
     give the settings of that file as values
   {{- end -}}
+  {{- if and (eq $key "timing.preset") $root.Values.timing.ttl -}}
+    , and set {{ $path }}timing.ttl to ""
+  {{- else if and (eq $key "election") $root.Values.elections -}}
+    , and set {{ $path }}elections to []
+  {{- else if has $key (list "voters" "formerVoters") -}}
+    {{- if and (eq $key "voters") (eq (default list $override.value | len) 1) (not $root.Values.allowSingleVoter) -}}
+      , and set {{ $path }}allowSingleVoter to true
+    {{- end -}}
+    {{- include "quorate.ownVotersAdvice" (list $root $key $path) -}}
+  {{- end -}}
 {{- end -}}
 
-{{/* Refuses overrides in the values. */}}
+{{/* Refuses overrides in the values. It names all at once, because the advice for a weaker one would undo that for a stronger one. */}}
 {{- define "quorate.validateNoOverrides" -}}
   {{- $work := default dict .Values.work -}}
   {{- $path := .Chart.IsRoot | ternary "" (print .Chart.Name ".") -}}
-  {{- /* The strongest list comes first. */ -}}
+  {{- $found := list -}}
   {{- range $list := list (list "work.options" list $work.options) (list "extraArgs" list .Values.extraArgs) (list "work.env" $work.env list) (list "extraEnv" .Values.extraEnv list) -}}
-    {{- range include "quorate.overrides" (rest $list) | fromJson -}}
-      {{- $note := empty $.Values.renderedOnly | ternary "" ".\nWith renderedOnly, the chart cannot check this step for a release that runs, and any other value can start a second leader: follow docs/kubernetes/platforms.md#move-a-setting-into-its-value" -}}
-      {{- fail (printf "quorate: %s%s has %s, which bypasses the chart's check for changes that can cause two leaders: remove it, and %s%s" $path (first $list) .source (include "quorate.overrideAdvice" (list $ .)) $note) -}}
+    {{- range include "quorate.givenOverrides" (rest $list) | fromJson -}}
+      {{- $found = append $found (printf "%s%s has %s" $path (first $list) .source) -}}
     {{- end -}}
+  {{- end -}}
+  {{- if $found -}}
+    {{- $env := concat (default list .Values.extraEnv) (default list $work.env) -}}
+    {{- $overrides := include "quorate.overrides" (list $env (eq (toString .Values.mode) "exec" | ternary $work.options .Values.extraArgs)) | fromJson -}}
+    {{- /* An agent ignores the names of elections. */ -}}
+    {{- if include "quorate.isAgent" . }}{{ $overrides = omit $overrides "--election" "--election-file" }}{{ end -}}
+    {{- $isOne := eq (len $found) 1 -}}
+    {{- $steps := $isOne | ternary "remove it" "remove them all" | list -}}
+    {{- range $overrides }}{{ $steps = append $steps (include "quorate.overrideAdvice" (list $ .)) }}{{ end -}}
+    {{- $note := empty .Values.renderedOnly | ternary "" ".\nWith renderedOnly, the chart cannot check this step for a release that runs, and any other value can start a second leader: follow docs/kubernetes/platforms.md#move-a-setting-into-its-value" -}}
+    {{- fail (printf "quorate: %s, which %s the chart's check for changes that can cause two leaders: %s%s" (join " and " $found) ($isOne | ternary "bypasses" "bypass") (join ", and " $steps) $note) -}}
   {{- end -}}
 {{- end -}}
 
