@@ -6,6 +6,7 @@ use super::inject::{inject, stderr_text};
 
 const RELEASE: &str = "--release=leader";
 const OWN: &str = "--voter=redis://a";
+const MOVED: &str = "--voter=b=redis://b|--former-voter=a=redis://a";
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Outcome {
@@ -86,6 +87,34 @@ fn changed_key_prefix_is_refused_and_other_moves_are_warned_of() {
         assert!(once.is_object(), "{report}");
         assert_eq!(outcome(&live(once, 3), second), expected, "{variables}: {first}, then {second}");
     }
+}
+
+#[test]
+fn change_of_voters_hides_no_other_file_or_source_of_key_prefix() {
+    let with_file = |file: &str| format!("--reuse-values|{MOVED}|--options=--config {file}");
+    let own = "--voter=a=redis://a";
+    let own_file = "--voter=a=redis://a|--options=--config /a.yaml";
+    for (first, second, expected) in [
+        (own, MOVED, Silent),
+        (own_file, &with_file("/a.yaml"), Silent),
+        (own_file, &with_file("/b.yaml"), Warned),
+        (RELEASE, MOVED, Warned),
+    ] {
+        assert_eq!(
+            outcome(&live(run(&deployment(""), first).0, 3), second),
+            expected,
+            "{first}, then {second}"
+        );
+    }
+}
+
+#[test]
+fn report_names_election_file_instead_of_default_election() {
+    let (_, report) = run(&deployment(""), "--release=leader|--options=--election-file /names");
+    assert!(
+        report.contains("the elections that /names names") && !report.contains("/deployment/a"),
+        "{report}"
+    );
 }
 
 #[test]

@@ -1,9 +1,9 @@
 //! Shapes of pods, crossed with `quorate inject`, the injector and the admission policy. All three must agree on
 //! whether a pod is guarded.
 
-use std::env;
 use std::path::Path;
 use std::process::Command;
+use std::{env, fs};
 
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::manual::blocks;
@@ -24,6 +24,7 @@ enum Verdict {
 use Verdict::{GetsCandidate, Guarded, Refused};
 
 const UNCLEAR: Verdict = Refused("may be a service");
+const OWN_CANDIDATE: Verdict = Refused("Quorate has not written it");
 const LOCK: &str = "quorate exec --once --election migrate -- ./migrate";
 
 /// The name of a shape, its pod template, and the verdict.
@@ -115,17 +116,85 @@ fn hand_written_shapes() -> Vec<Shape> {
         ("service next to proxy", template(&[], &[service("work"), container("proxy", "proxy")]), UNCLEAR),
         ("service in sidecar", before_work(sidecar(service("other"))), UNCLEAR),
         ("namesake", next_to_work(container("quorate", "other")), Refused("rename it")),
-        ("candidate next to work", next_to_work(only_args("quorate", "run")), Guarded),
-        ("sidecar", before_work(sidecar(container("elector", "/quorate run"))), Guarded),
+    ]
+}
+
+/// Containers that only look like what Quorate writes.
+fn lookalike_shapes() -> Vec<Shape> {
+    let work = || container("work", "work");
+    let next_to_work = |container: Value| template(&[], &[work(), container]);
+    let before_work = |container: Value| template(&[container], &[work()]);
+    let configured = |container: Value| mounting(container, "/etc/quorate");
+    let sole_configured = |container: Value| template(&[], &[configured(container)]);
+    let like_chart = [container("work", "/opt/quorate/quorate exec -- a"), container("proxy", "proxy")];
+    vec![
+        ("candidate next to work", next_to_work(only_args("quorate", "run")), OWN_CANDIDATE),
+        ("sidecar of that name", before_work(sidecar(container("quorate", "/quorate run"))), OWN_CANDIDATE),
         (
-            "sidecar of 0.9.0",
-            before_work(sidecar(mounting(only_args("elector", "run"), "/etc/quorate"))),
-            Guarded,
+            "sidecar",
+            before_work(sidecar(container("elector", "/quorate run --election other"))),
+            GetsCandidate,
+        ),
+        ("configured sidecar", before_work(sidecar(configured(only_args("elector", "run")))), GetsCandidate),
+        ("configured container", next_to_work(configured(only_args("elector", "run"))), GetsCandidate),
+        ("configured agent", before_work(sidecar(configured(only_args("locks", "agent")))), GetsCandidate),
+        ("configured script", sole_configured(script("work", "exec quorate exec -- work")), UNCLEAR),
+        ("configured init", sole_configured(container("work", "tini -- quorate exec -- work")), UNCLEAR),
+        ("names of the chart", template(&[container("install", "install")], &like_chart), UNCLEAR),
+        (
+            "job with file",
+            template(&[], &[script("work", "quorate exec -c /m.yaml --on-exit exit -- a && work")]),
+            GetsCandidate,
         ),
         ("foreign sidecar", before_work(sidecar(only_args("logs", "run"))), GetsCandidate),
         ("agent for locks", before_work(sidecar(container("locks", "/quorate agent"))), GetsCandidate),
         ("agent of that name", before_work(sidecar(only_args("quorate", "agent"))), Refused("rename it")),
     ]
+}
+
+/// The pod template of a chart that has the library chart under this alias.
+fn of_library_chart(alias: &str) -> Value {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let parent = tempfile::tempdir().unwrap();
+    let path = |name: &str| parent.path().join(name);
+    fs::create_dir(path("charts")).unwrap();
+    fs::create_dir(path("templates")).unwrap();
+    stdout_of(Command::new("cp").arg("-RL").arg(root.join("charts/quorate-sidecar")).arg(path("charts")));
+    let dependency = json!({"name": "quorate-sidecar", "alias": alias, "version": ">=0.0.0-0"});
+    let chart =
+        json!({"apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [dependency]});
+    fs::write(path("Chart.yaml"), chart.to_string()).unwrap();
+    let voters = ["a", "b", "c"].map(|name| json!({"name": name, "url": format!("redis://{name}.test")}));
+    fs::write(path("values.yaml"), json!({alias: {"voters": voters}}).to_string()).unwrap();
+    let part = |name| format!("{{{{- include \"quorate-sidecar.{name}\" .Subcharts.{alias} | nindent 4 }}}}");
+    let pod = format!(
+        "metadata:\n  annotations: {}\nspec:\n  initContainers: {}\n  volumes: {}\n  containers: [{}]\n",
+        part("annotations"),
+        part("container"),
+        part("volumes"),
+        container("work", "work")
+    );
+    fs::write(path("templates/pod.yaml"), pod).unwrap();
+    let mut helm = Command::new(root.join(".tools/chart/bin/helm-4"));
+    helm.args(["template", "--show-only=templates/pod.yaml", "shop"]).arg(parent.path());
+    serde_yaml::from_str(&stdout_of(&mut helm)).unwrap()
+}
+
+/// 0.9.0 wrote the same annotations, but named no command for Quorate's image.
+fn library_shapes() -> Vec<Shape> {
+    let aliased = of_library_chart("elector");
+    let mut released = aliased.clone();
+    released["spec"]["initContainers"][0]["command"].take();
+    vec![
+        ("library", of_library_chart("quorate"), Guarded),
+        ("library without annotations", with(aliased.clone(), &json!({"metadata": {}})), GetsCandidate),
+        ("library with alias", aliased, Guarded),
+        ("library of 0.9.0", released, Guarded),
+    ]
+}
+
+fn shapes() -> Vec<Shape> {
+    [hand_written_shapes(), lookalike_shapes(), written_shapes(), library_shapes()].concat()
 }
 
 /// The templates that the chart writes, and that this version and the last release have injected.
@@ -241,7 +310,7 @@ fn inject_webhook_and_policy_agree_on_each_shape_of_pod() {
     });
 
     let mut faults = Vec::new();
-    for (name, template, verdict) in [hand_written_shapes(), written_shapes()].concat() {
+    for (name, template, verdict) in shapes() {
         // A second injection replaces the first, which tests/cli covers.
         if !(verdict == Guarded && has_record(&template)) {
             let filtered = filter(&deployment(&template), &["--only=a"])
@@ -273,16 +342,30 @@ fn inject_skips_only_candidates_and_voters_that_nobody_named() {
         "service in second container",
         "service next to proxy",
         "service in sidecar",
-        "agent for locks",
-        "agent of that name",
+        "names of the chart",
+        "configured sidecar",
+        "configured container",
+        "configured agent",
+        "configured script",
+        "configured init",
+        "library without annotations",
         "chart's voter",
     ];
-    for (name, template, verdict) in [hand_written_shapes(), written_shapes()].concat() {
+    for (name, template, verdict) in shapes() {
         if !has_record(&template) {
             let is_skipped =
                 filter(&deployment(&template), &[]).is_ok_and(|(_, report)| report.contains("left alone"));
             assert_eq!(is_skipped, verdict == Guarded || skipped.contains(&name), "{name}");
         }
+    }
+}
+
+#[test]
+fn inject_warns_of_candidate_that_does_not_count_as_guard() {
+    for (line, is_candidate) in [("/quorate run", true), ("/quorate agent", false), ("logs run", false)] {
+        let pod = template(&[sidecar(container("own", line))], &[container("work", "work")]);
+        let (_, report) = filter(&deployment(&pod), &["--only=a"]).unwrap();
+        assert_eq!(report.contains("the container own may be a candidate"), is_candidate, "{report}");
     }
 }
 
@@ -292,11 +375,15 @@ fn policy_admits_mention_of_exec_in_other_namespaces_and_manual_lists_those_pods
     let installation = Installation::new("listed", &[]);
     let _replica = installation.start(&[]);
     let other = TestNamespace::new("other-team");
-    let create = |namespace: &str, name: &str, text: &str| {
-        let mut pod = labelled_pod(&template(&[], &[script("work", text)]));
+    let create_from = |namespace: &str, name: &str, template: &Value| {
+        let mut pod = labelled_pod(template);
         pod["metadata"]["name"] = name.into();
+        pod["metadata"]["labels"]["quorate.dev/release"] = "leader".into();
         let mut command = installation.command(&["create", "--filename=-", "--namespace", namespace]);
         outcome(with_input(&mut command, &pod.to_string()))
+    };
+    let create = |namespace: &str, name: &str, text: &str| {
+        create_from(namespace, name, &template(&[], &[script("work", text)]))
     };
     let own = &installation.namespace.name;
     let migrates = format!("set -e\n{LOCK}\nwork");
@@ -305,6 +392,20 @@ fn policy_admits_mention_of_exec_in_other_namespaces_and_manual_lists_those_pods
     eventually("the namespace takes pods", || {
         create(&other.name, "skipped", &format!("set -e; {LOCK}\nwork")).is_ok()
     });
+
+    // 0.9.0 has injected these, and this version refuses them.
+    let refused = [
+        ("quoted", "--mode=exec", script("other", "'/bin/quorate' \\\n\texec -- a")),
+        ("sidecar", "--mode=sidecar", script("other", "true;quorate exec -- a")),
+        ("voter", "--mode=exec", mounting(container("other", "other"), "/etc/quorate-voter")),
+    ];
+    for (name, mode, other) in &refused {
+        let (mut object, _) =
+            filter(&deployment(&template(&[], &[container("work", "work")])), &[mode]).unwrap();
+        let injected = &mut object["spec"]["template"];
+        injected["spec"]["containers"].as_array_mut().unwrap().push(other.clone());
+        create_from(own, name, injected).unwrap();
+    }
 
     let block = blocks("reference/webhook.md", "sh").into_iter().find(|block| block.contains("awk")).unwrap();
     let path = format!("{}/.tools/cluster/bin:{}", env!("CARGO_MANIFEST_DIR"), env::var("PATH").unwrap());
@@ -315,4 +416,5 @@ fn policy_admits_mention_of_exec_in_other_namespaces_and_manual_lists_those_pods
         is_listed(&other.name, "skipped") && is_listed(own, "nested") && !is_listed(own, "plain"),
         "{listed}"
     );
+    assert!(refused.iter().all(|(name, ..)| is_listed(own, name)), "{listed}");
 }

@@ -1,10 +1,11 @@
 {{- if include "quorate.hasAdmissionPolicies" . }}
 {{- $name := include "quorate.injectorClusterScopedName" . }}
 {{- $keepAfterUninstall := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false,Delete=false" | toYaml -}}
-{{- /* The command of `quorate` that the container `c` runs, such as `exec`. The placeholder says when it has Quorate's entry point. */ -}}
+{{- /* The command of `quorate` that the container `c` runs, such as `exec`. */ -}}
 {{- $command := `(size(c.?command.orValue([])) > 0 ?
 (c.command[0].matches('(^|/)quorate$') ? (c.command + c.?args.orValue([]) + [''])[1] : '') :
-(%s) && size(c.?args.orValue([])) > 0 && c.args[0] != 'exec' ? c.args[0] : '')` -}}
+(c.name == 'quorate' || c.?volumeMounts.orValue([]).exists(mount, mount.mountPath == '/etc/quorate')) &&
+size(c.?args.orValue([])) > 0 && c.args[0] != 'exec' ? c.args[0] : '')` -}}
 # Refuses a labelled Pod that no injector has seen: in a namespace that is not listed, or after an uninstall, which keeps it.
 # `has_candidate` in crates/program/inject/src/guard.rs has the same rule.
 apiVersion: admissionregistration.k8s.io/v1
@@ -25,21 +26,25 @@ spec:
     resourceRules:
       - {apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE], scope: Namespaced}
   variables:
+    - name: annotations
+      expression: object.metadata.?annotations.orValue({})
     - name: record
       expression: object.metadata.?annotations[?'quorate.dev/injected'].orValue('')
+    - name: isOfChart
+      expression: "'quorate.dev/configuration' in variables.annotations"
     - name: hasGuardingContainer
       expression: >-
         object.spec.containers.exists(c, [
-        {{- printf $command "c.name == 'quorate'" | nindent 8 }}
-        ].exists(command, command == 'run' && c.name == 'quorate' ||
+        {{- $command | nindent 8 }}
+        ].exists(command, command == 'run' && c.name == 'quorate' && variables.isOfChart ||
         command == 'exec' && (size(object.spec.containers) == 1 || c.command[0] == '/opt/quorate/quorate' &&
-        (variables.record.matches(r'"container"\s*:\s*"' + c.name + '"') ||
-        c.name == 'work' && object.spec.?initContainers.orValue([]).exists(init, init.name == 'install')))))
+        (variables.record.matches(r'"container"\s*:\s*"' + c.name + '"') || c.name == 'work' && variables.isOfChart))))
     - name: hasGuardingSidecar
       expression: >-
         object.spec.?initContainers.orValue([]).exists(c, c.?restartPolicy.orValue('') == 'Always' && [
-        {{- printf $command "c.name == 'quorate' || c.?volumeMounts.orValue([]).exists(mount, mount.mountPath == '/etc/quorate')" | nindent 8 }}
-        ].exists(command, command == 'run' || command == 'agent' && c.name == 'quorate' && variables.record != ''))
+        {{- $command | nindent 8 }}
+        ].exists(command, command in ['run', 'agent'] && c.name == 'quorate' && variables.record != '' ||
+        command == 'run' && ('quorate.dev/' + c.name + '-configuration') in variables.annotations))
     # What the injector of 0.9.0 leaves alone. Another team may run that in a namespace that this release does not serve.
     - name: mayHaveCandidate
       expression: >-

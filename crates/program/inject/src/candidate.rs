@@ -18,7 +18,7 @@ use crate::handlers::{self, Options};
 use crate::record::{Choices, InjectionRecord};
 use crate::views::{Container, EnvVar, HandlerKind, PodSpec, PodTemplate};
 use crate::workload::Workload;
-use crate::{Mode, Refusal, Report, Settings, Traffic, Voters, health, rollout};
+use crate::{Mode, Refusal, Report, Settings, Traffic, Voters, guard, health, rollout};
 use parts::PodParts;
 pub(crate) use parts::{
     CONFIGURATION_DIRECTORY, CONFIGURATION_VOLUME, SHARED_ELECTION_VARIABLE, STATE_DIRECTORY, STATE_VOLUME,
@@ -116,7 +116,11 @@ fn add_candidate(
     let election =
         record.election.replace("$(POD_NAMESPACE)", workload.namespace.as_deref().unwrap_or("NAMESPACE"));
     let shared = if parts.settings.is_election_shared { ", which others may share" } else { "" };
-    report.change(format!("election {election}{shared}, on {}", record.voters));
+    report.change(match parts.settings.options.value("--election-file") {
+        Some(file) => format!("the elections that {file} names, on {}", record.voters),
+        None => format!("election {election}{shared}, on {}", record.voters),
+    });
+    guard::warn_of_own_candidate(parts.original.pod(), report);
     warn_of_shared_election(parts, record, report);
 
     let mut container = workload.container_mut(work.name())?;

@@ -57,7 +57,7 @@ impl EffectiveElection {
 }
 
 impl KeyPrefix {
-    /// Whether the two prefixes may differ because one is given. A change of the file is a change of voters.
+    /// Whether the two prefixes may differ because one is given. Nothing is known of a file's prefix.
     pub(crate) fn may_differ_from(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Given(one), Self::Given(other)) => one != other,

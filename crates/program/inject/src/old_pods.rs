@@ -33,17 +33,27 @@ pub(crate) fn check(
     }
 
     let is_agent = now.record.is_agent();
+    // During a change of voters, old and new pods share one election.
+    let has_other_voters = |old: &EffectiveElection| {
+        old.voters != new.voters && settings.options.former_voters().next().is_none()
+    };
     let difference = match &old {
         // No warning when an agent is first added: the application itself decides what to do without a lease.
         None if is_agent => return Ok(()),
         None => "the existing pods have no candidate",
         Some(old) if old.name != new.name => "the existing pods are in a different election",
-        // During a change of voters, old and new pods share one election.
-        Some(_) if settings.options.former_voters().next().is_some() => return Ok(()),
-        Some(old) if old.voters != new.voters && is_agent => "the existing pods use different voters",
-        Some(old) if old.voters != new.voters => "the existing pods are in a different election",
+        Some(old) if has_other_voters(old) && is_agent => "the existing pods use different voters",
+        Some(old) if has_other_voters(old) => "the existing pods are in a different election",
         Some(old) if old.file != new.file => {
             "the existing pods read another configuration file, which may have other voters or another key prefix"
+        }
+        Some(old) if old.key_prefix == KeyPrefix::OfFile && new.key_prefix == KeyPrefix::Default => {
+            "the existing pods have the key prefix of their release or configuration file, and the new pods have \
+             the default, quorate. If those differ"
+        }
+        Some(old) if old.key_prefix == KeyPrefix::Default && new.key_prefix == KeyPrefix::OfFile => {
+            "the existing pods have the default key prefix, quorate, and the new pods have that of their release \
+             or configuration file. If those differ"
         }
         Some(_) => return Ok(()),
     };

@@ -35,9 +35,15 @@ pub enum Refusal {
          guarded. To get a candidate, remove that `exec` from the command, or give the worker's own command as \
          --command if the image has it, and give its flags as --options. If it runs a job, write `quorate exec \
          --election NAME --acquire-timeout DURATION` or `quorate exec --election NAME --once`. If it guards the work \
-         already, remove the label {INJECT_KEY}, or leave the workload out of --only"
+         already, give its pods the label {INJECT_KEY}: disabled, and leave the workload out of --only"
     )]
     OwnExec { container: String },
+    #[error(
+        "the container quorate may be a candidate, but Quorate has not written it, so it is unclear whether the work \
+         is guarded. To get a candidate, remove that container, or rename it. If it guards the work already, give its \
+         pods the label {INJECT_KEY}: disabled, and leave the workload out of --only"
+    )]
+    OwnCandidate,
     #[error("{0}, so the pod's election cannot be derived: name the election with --election")]
     UnknownElection(OwnerError),
 

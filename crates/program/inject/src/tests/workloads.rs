@@ -90,7 +90,11 @@ fn old_pods_overlapping_new_leader_get_warning() {
     assert!(warns(&once, &Settings { options: GivenOptions::parse(["-c", "/other.yaml"]), ..settings() }));
     let own = Settings { voters: crate::Voters::Own(vec!["x=redis://x".into()]), ..settings() };
     assert!(warns(&once, &own));
-    assert!(!warns(&once, &Settings { options: GivenOptions::parse(["--former-voter=a=redis://a"]), ..own }));
+    let changing = Settings { options: GivenOptions::parse(["--former-voter=a=redis://a"]), ..own };
+    let former = Settings { voters: crate::Voters::Own(vec!["a=redis://a".into()]), ..settings() };
+    assert!(!warns(&injected(&before, &former).0, &changing));
+    // The release may have a key prefix.
+    assert!(warns(&once, &changing));
     before["spec"]["strategy"] = json!({"type": "Recreate"});
     assert!(!warns(&before, &settings()));
 }
