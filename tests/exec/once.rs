@@ -344,17 +344,24 @@ fn nested_once_on_name_of_its_parent_exits_75() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let voters: Vec<_> =
         fixture.voters.urls().iter().map(|(name, url)| format!("--voter={name}={url}")).collect();
-    let inner = format!("'{PROGRAM}' exec {} --ttl=2m --once -- touch ran", voters.join(" "));
-    let (code, log) = fixture.exec("outer", &["--once", "--hold-at-least=0"], &inner).wait_for_exit();
-    assert!(code == Some(75) && !fixture.path("ran").exists(), "{log}");
+    for (options, expected) in [
+        ("--once", 75),
+        ("--once --conflict-exit-code=0", 75),
+        ("--once --conflict-exit-code=0 --acquire-timeout=1h", 75),
+        ("--once --conflict-exit-code=9", 9),
+        ("--conflict-exit-code=0 --acquire-timeout=1h", 0),
+    ] {
+        let inner = format!("'{PROGRAM}' exec {} --ttl=2m {options} -- touch ran", voters.join(" "));
+        let (code, log) = fixture.exec("outer", &["--once", "--hold-at-least=0"], &inner).wait_for_exit();
+        assert_eq!((code, fixture.path("ran").exists()), (Some(expected), false), "{options}: {log}");
+    }
 }
 
-/// Runs `first` to its end, and releases the lease. Returns the exit code of `second`, which starts in the same
-/// minute, whether it has run the job, and its log.
-fn start_in_same_minute(
-    first: impl Fn(&ExecFixture),
-    second: (&str, &[&str]),
-) -> (Option<i32>, bool, String) {
+/// `--hold-at-most` shortens the default hold.
+const SHORT_DEFAULT_HOLD: [&str; 2] = ["--once", "--hold-at-most=2s"];
+
+/// The result of a scenario that has begun and ended in the same minute.
+fn within_one_minute<T>(scenario: impl Fn(&ExecFixture) -> T) -> T {
     let minute = || quorate_host::clock::now().wall_us / 60_000_000;
     loop {
         let fixture = ExecFixture::new(VERY_LONG_TTL);

@@ -36,7 +36,7 @@ const JOB_OPTIONS: [&[&str]; 11] = [
 const OTHER_OPTIONS: [&[&str]; 15] = [
     &["--hold-at-most=5s", "--hold-at-most=1m"],
     &["--children-timeout=3s"],
-    &["--conflict-exit-code=9"],
+    &["--conflict-exit-code=9", "--conflict-exit-code=0"],
     &["--crash-release=never"],
     &["--pid-namespace=auto", "--pid-namespace=always", "--pid-namespace=never"],
     &["--stop-signal=INT"],

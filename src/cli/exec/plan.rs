@@ -176,6 +176,7 @@ fn run_rules(options: &ExecArguments, elections: Elections, is_process_one: bool
         },
         kind,
         on_conflict: match options.conflict_exit_code {
+            Some(0) if options.once => OnConflict::SkipOverlap,
             Some(code) => OnConflict::Code(code),
             None if options.once => OnConflict::Skip,
             None => OnConflict::Fail,

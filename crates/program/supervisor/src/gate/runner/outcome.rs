@@ -64,7 +64,9 @@ pub enum OnConflict {
     Fail,
     /// `--once`: it is a success if the other candidate does this run.
     Skip,
-    /// `--conflict-exit-code`, whatever the other candidate does.
+    /// `--once --conflict-exit-code 0`: it is also a success if the other candidate does an earlier run.
+    SkipOverlap,
+    /// Any other `--conflict-exit-code`, whatever the other candidate does.
     Code(u8),
 }
 
@@ -84,7 +86,10 @@ impl RunRules {
             (Command(code) | Failed(code), ..)
             | (NotElected(Holder | EarlierRun | Itself), _, OnConflict::Code(code)) => code,
             (NotElected(Holder), _, OnConflict::Skip)
-            | (NotElected(EarlierRun | Itself), Service { .. }, OnConflict::Skip) => 0,
+            | (NotElected(Holder | EarlierRun), _, OnConflict::SkipOverlap)
+            | (NotElected(EarlierRun | Itself), Service { .. }, OnConflict::Skip | OnConflict::SkipOverlap) => {
+                0
+            }
             (NotElected(Holder | EarlierRun | Itself | Other) | ShutDown, ..)
             | (Stopped(_), Service { .. }, _) => code::NOT_ELECTED,
         }
