@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Agent, Launch, Voters, count, eventually, has_lease};
@@ -12,6 +13,7 @@ use crate::harness::{ExecFixture, STDERR_FILE, elector, send_signal};
 use crate::{LONG_TTL, TTL, VERY_LONG_TTL};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
+const SKIP_WARNING: &str = "this run may be skipped on every host";
 const SHORT_JOB: &str = "echo ran >> runs";
 const LONG_JOB: &str = "echo ran >> runs; exec sleep 600";
 
@@ -117,7 +119,8 @@ fn pod_of(fixture: &ExecFixture, job_name: &str, name: &str, job_uid: &str, line
     }
     let label = "metadata.labels['batch.kubernetes.io/job-name']";
     let variables = container["env"].as_array().unwrap().iter();
-    let launch = fixture.launch(&identity, &options, line).election_by_variable();
+    let launch =
+        fixture.launch(&identity, &options, line).election_by_variable().environment("POD_NAME", name);
     variables
         .filter(|variable| variable["valueFrom"]["fieldRef"]["fieldPath"] == label)
         .fold(launch, |launch, variable| launch.environment(variable["name"].as_str().unwrap(), job_name))
@@ -366,14 +369,113 @@ fn within_one_minute<T>(scenario: impl Fn(&ExecFixture) -> T) -> T {
     loop {
         let fixture = ExecFixture::new(VERY_LONG_TTL);
         let began = minute();
-        first(&fixture);
-        // `--hold-at-most` shortens the default hold.
-        let options = [&["--once", "--hold-at-most=2s"], second.1].concat();
-        let (code, log) = fixture.exec(second.0, &options, "true").wait_for_exit();
+        let result = scenario(&fixture);
         if minute() == began {
-            return (code, count(&log, "command started") == 1, log);
+            return result;
         }
     }
+}
+
+/// The exit code of a job, whether it has run, and its log.
+fn result_of(job: Launch) -> (Option<i32>, bool, String) {
+    let (code, log) = job.start().wait_for_exit();
+    (code, count(&log, "command started") == 1, log)
+}
+
+/// The result of `second`, which starts after `first` has returned, in the same minute.
+fn start_in_same_minute<T>(
+    first: impl Fn(&ExecFixture) -> T,
+    second: (&str, &[&str]),
+) -> (Option<i32>, bool, String) {
+    within_one_minute(|fixture| {
+        let _first = first(fixture);
+        result_of(fixture.launch(second.0, &[&SHORT_DEFAULT_HOLD, second.1].concat(), "true"))
+    })
+}
+
+/// A pod whose manifest has `exec --once` written by hand, so that its identity is only its name.
+fn hand_written_pod(fixture: &ExecFixture, name: &str, line: &str) -> Launch {
+    fixture.launch(name, &SHORT_DEFAULT_HOLD, line).environment("KUBERNETES_SERVICE_HOST", "127.0.0.1")
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn hand_written_pod_runs_after_another_in_same_minute() {
+    for (line, first_code) in [("exit 3", 3), ("true", 0)] {
+        let (code, has_run, log) = within_one_minute(|fixture| {
+            assert_eq!(result_of(hand_written_pod(fixture, "report-bcdfg", line)).0, Some(first_code));
+            result_of(hand_written_pod(fixture, "report-hjklm", "true"))
+        });
+        assert_eq!((code, has_run), (Some(0), true), "{line}: {log}");
+    }
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn pod_of_cron_job_runs_after_late_job_in_same_minute() {
+    let (code, has_run, log) = within_one_minute(|fixture| {
+        let run = |minutes_ago, uid| {
+            let pod = pod_of(fixture, &scheduled_job(minutes_ago), uid, uid, "true");
+            result_of(pod.replace_argument("--hold-at-least=1h", "--hold-at-most=2s"))
+        };
+        assert!(run(1, "east-1").1);
+        run(0, "east-2")
+    });
+    assert_eq!((code, has_run), (Some(0), true), "{log}");
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn hand_written_pod_exits_0_behind_long_run_and_host_75() {
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let _migration = fixture.exec("first", &["--once"], LONG_JOB);
+    fixture.wait_for_file("runs");
+    // No lease under a minute belongs to an earlier run.
+    std::thread::sleep(Duration::from_secs(61));
+    let host = fixture.launch("host", &SHORT_DEFAULT_HOLD, SHORT_JOB);
+    for (job, expected) in [(host, 75), (hand_written_pod(&fixture, "second", SHORT_JOB), 0)] {
+        let (code, has_run, log) = result_of(job);
+        assert_eq!((code, has_run), (Some(expected), false), "{log}");
+    }
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn host_skips_run_of_same_minute_without_warning() {
+    for is_released in [true, false] {
+        let first = |fixture: &ExecFixture| {
+            let first = fixture.exec("first", &["--once"], "true");
+            first.wait_for_log("keeping the lease");
+            // Over half of the second host's hold.
+            std::thread::sleep(Duration::from_millis(1500));
+            if is_released {
+                first.terminate();
+                return None;
+            }
+            Some(first)
+        };
+        let (code, has_run, log) = start_in_same_minute(first, ("second", &[]));
+        assert_eq!((code, has_run, count(&log, SKIP_WARNING)), (Some(0), false, 0), "{is_released}: {log}");
+    }
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn run_that_ended_before_outage_is_skipped_without_warning_of_its_lease() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    assert!(result_of(fixture.launch("first", &["--once", "--hold-at-least=0"], "true")).1);
+    // Over half of the second host's hold.
+    std::thread::sleep(Duration::from_secs(15));
+    fixture.voters.stop(0..3);
+    let second = fixture.exec("second", &["--once", "--hold-at-least=29s"], SHORT_JOB);
+    std::thread::sleep(LONG_TTL * 3 / 5);
+    fixture.voters.resume(0..3);
+    let (code, log) = second.wait_for_exit();
+    assert_eq!(
+        (code, fixture.path("runs").exists(), count(&log, SKIP_WARNING)),
+        (Some(0), false, 0),
+        "{log}"
+    );
 }
 
 #[test]

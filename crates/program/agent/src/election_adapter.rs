@@ -22,7 +22,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use crate::exec::acquire::{self, Contender};
-use crate::exec::reads_history_first;
+use crate::exec::{Starter, reads_history_first};
 
 /// An election of this process, as the supervisor's [`Election`].
 pub struct LocalElection {
@@ -33,6 +33,7 @@ pub struct LocalElection {
     /// The runtime that owns the connections to the voters.
     pub(crate) runtime: Handle,
     pub(crate) metrics_sink: Arc<dyn MetricsSink>,
+    pub(crate) starter: Starter,
 }
 
 /// The term and lease deadlines of a [`LocalElection`], as the supervisor's [`Leadership`].
@@ -52,13 +53,14 @@ impl LocalElection {
             control: self.control.clone(),
             node: self.node.clone(),
             runtime: self.runtime.clone(),
+            starter: self.starter,
         }
     }
 
     /// Records that the election runs this command. To be called before the election begins.
     pub(crate) fn register_command(&self, plan: &CommandPlan) {
         self.handle.report(WorkEvent::CommandExpected);
-        if reads_history_first(&self.handle, plan.rules.acquire) {
+        if reads_history_first(self.starter, plan.rules.acquire) {
             self.control.stop_campaigning();
         }
         plan.initial_reports().for_each(|report| self.report(report));
@@ -73,7 +75,7 @@ impl Election for LocalElection {
     /// Passes the supervisor's report about the command on to the election's status, readiness, metrics and
     /// history.
     fn report(&self, report: Report) {
-        let Self { handle, resigner, control, metrics_sink, node: _, runtime: _ } = self;
+        let Self { handle, resigner, control, metrics_sink, node: _, runtime: _, starter: _ } = self;
         match report {
             Report::Preparing(is_preparing) => {
                 handle.report(WorkEvent::Preparing(is_preparing));

@@ -35,6 +35,7 @@ pub use self::other_runs::reads_history_first;
 use self::outcome::{ExitPolicy, LastLine};
 use self::plan::watchdog;
 pub use self::plan::{Elections, ExecPlan, PortRules, StartLog, Work};
+pub use self::schedule::Starter;
 use crate::{
     CampaignContext, CampaignOptions, Exit, StartError, Supervision, campaign, process_split, reduced_safety,
 };

@@ -16,7 +16,7 @@ use quorate_supervisor::gate::runner::{Acquire, NotElectedReason, OuterLeases};
 use tokio::runtime::Handle;
 
 use super::other_runs::DuplicateRunDetector;
-use super::schedule::Holder;
+use super::schedule::{Holder, Starter};
 
 /// The interval between checks whether an outer `exec` holds the lease.
 const OUTER_LEASE_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -47,6 +47,8 @@ pub struct Contender {
     pub node: Node,
     /// The runtime that has the connections to the voters.
     pub runtime: Handle,
+    /// What has started this process.
+    pub starter: Starter,
 }
 
 /// Completes when this candidate gives up waiting, and returns the reason. Never completes while the
@@ -231,7 +233,7 @@ fn report_not_elected(
     let holder = snapshot.leader.as_ref().or(others.holder()).filter(|_| !others.is_completed());
     let obstacle = match holder {
         Some(holder) if obstacle == NotElectedReason::Holder => {
-            report_run_of_holder(&snapshot.election, others, holder)
+            report_run_of_holder(&snapshot, others, holder)
         }
         _ => obstacle,
     };
@@ -239,13 +241,18 @@ fn report_not_elected(
 }
 
 /// Finds out whether the holder does an earlier run of the job, and warns if it may.
-fn report_run_of_holder(election: &str, others: &DuplicateRunDetector, holder: &Leader) -> NotElectedReason {
+fn report_run_of_holder(
+    snapshot: &Snapshot,
+    others: &DuplicateRunDetector,
+    holder: &Leader,
+) -> NotElectedReason {
     let run = others.run;
     let Leader { identity, term, .. } = holder;
     let holder = Holder { term: *term, identity: identity.as_deref(), job: others.job_of(*term) };
-    if run.may_be_behind(&holder) {
+    let is_released = snapshot.leader.is_none() && others.has_run_ended();
+    if !is_released && run.may_be_behind(&holder) {
         tracing::warn!(
-            election,
+            election = snapshot.election.as_str(),
             leader = holder.identity.unwrap_or("unknown"),
             term,
             elected_ago_ms = whole_ms(run.age_of(*term)),
@@ -348,6 +355,7 @@ mod tests {
             control: CandidateControl::detached(),
             node: Node::new(&[], lists, "quorate", quorate_runtime::admission::Admission::default()),
             runtime: Handle::current(),
+            starter: Starter::Host,
         };
 
         let mut waiting = Box::pin(wait_for_acquire_failure(

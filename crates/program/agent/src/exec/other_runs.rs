@@ -13,6 +13,7 @@
 //! Timers of systemd fire at each host's own second of the minute, so the default hold may be over when the
 //! next host starts. With that hold, a host reads the history before its campaign, and skips a run that another
 //! host has begun in the same minute. The host that has begun it does not, so one host always starts the next run.
+//! Nor does a pod, which would take the pod that it replaces for another host.
 //!
 //! The pod of a `CronJob` knows which run it is for, however late it starts. It reads the history before its
 //! campaign, and skips a run that has been completed.
@@ -24,15 +25,13 @@ use futures_util::FutureExt;
 use quorate_host::{clock, task};
 use quorate_proto::{Moment, Now, Term, Timing, whole_ms};
 use quorate_redis::VoterErrorKind;
-use quorate_runtime::{
-    ElectionHandle, Ending, HistoryEntry, HolderInfo, Leader, Phase, Rival, VoterStanding, WallTime,
-};
+use quorate_runtime::{Ending, HistoryEntry, HolderInfo, Leader, Phase, Rival, VoterStanding, WallTime};
 use quorate_steering::{NoteStore, read_history, unreadable_voters};
 use quorate_supervisor::gate::runner::{Acquire, NotElectedReason};
 use tokio::task::JoinHandle;
 
 use super::acquire::{Contender, acquire_timeout, is_earlier_pod_of_own_job};
-use super::schedule::ScheduledRun;
+use super::schedule::{ScheduledRun, Starter};
 
 /// The time without a quorum that counts as an outage. Shorter delays are normal at startup.
 const MIN_QUORUM_OUTAGE: Duration = Duration::from_secs(1);
@@ -47,12 +46,8 @@ const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Whether the campaign must be stopped before the election begins. The wait to be elected then starts it.
 #[must_use]
-pub fn reads_history_first(handle: &ElectionHandle, acquire: Acquire) -> bool {
-    handle.candidate_info().job.is_some() || runs_once_per_minute(acquire)
-}
-
-fn runs_once_per_minute(acquire: Acquire) -> bool {
-    matches!(acquire, Acquire::Once { has_default_hold: true, .. })
+pub fn reads_history_first(starter: Starter, acquire: Acquire) -> bool {
+    matches!(starter, Starter::CronJob { .. }) || starter.runs_once_per_minute(acquire)
 }
 
 /// Tracks whether another host has taken the current run of the job.
@@ -106,13 +101,13 @@ impl History {
 
 impl DuplicateRunDetector {
     pub(super) fn new(contender: Contender, acquire: Acquire, started_at: Now, hold: Duration) -> Self {
-        let state = if reads_history_first(&contender.handle, acquire) {
+        let state = if reads_history_first(contender.starter, acquire) {
             State::ReadingHistoryFirst
         } else {
             State::Campaigning
         };
         Self {
-            run: ScheduledRun::new(contender.handle.candidate_info(), started_at.wall_us, hold),
+            run: ScheduledRun::new(contender.starter, acquire, started_at.wall_us, hold),
             jobs: BTreeMap::new(),
             contender,
             acquire,
@@ -267,10 +262,7 @@ impl DuplicateRunDetector {
         let own = self.contender.handle.candidate_info();
         let is_own = |tenure: &HistoryEntry| tenure.identity == own.identity && tenure.cluster == own.cluster;
         let runs = history.tenures().iter().filter(|tenure| {
-            runs_once_per_minute(self.acquire)
-                && self.run.shares_minute_with(tenure)
-                && !is_own(tenure)
-                && !self.is_retry_of(tenure)
+            self.run.shares_minute_with(tenure) && !is_own(tenure) && !self.is_retry_of(tenure)
         });
         runs.max_by_key(|tenure| (tenure.exit_code.is_some(), tenure.term))
     }

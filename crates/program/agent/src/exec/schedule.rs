@@ -10,12 +10,15 @@ use std::time::Duration;
 use quorate_config::once::{self, JOB_SEPARATOR};
 use quorate_proto::Term;
 use quorate_runtime::{CandidateInfo, HistoryEntry};
+use quorate_supervisor::gate::runner::Acquire;
 
 /// The shortest period of cron and of a `CronJob`, and the default accuracy of a systemd timer.
 const MINUTE: Duration = Duration::from_mins(1);
 /// The longest time between two starts of one run in the same minute. A run that starts in the last moment of
 /// a minute is elected in the next, and must not be taken for the run that is due a minute later.
 const MAX_DELAY_IN_SAME_MINUTE: Duration = Duration::from_secs(59);
+/// How late a host may start a job without a warning, if the hold lasts that long.
+const USUAL_DELAY_OF_HOST: Duration = Duration::from_secs(30);
 /// The maximum age of a leadership that is certain to belong to the same run, even with a long
 /// `--hold-at-least`. Cron starts a job at most once a minute, and a host may be some seconds late.
 const MAX_AGE_OF_SAME_RUN: Duration = Duration::from_secs(50);
@@ -27,18 +30,42 @@ pub(super) struct ScheduledRun {
     pub(super) started: Duration,
     /// `--hold-at-least`.
     pub(super) hold: Duration,
-    pub(super) starter: Starter,
+    starter: Starter,
+    /// Whether the runs that begin in one minute are the same run.
+    is_once_per_minute: bool,
 }
 
 /// What has started this process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Starter {
-    /// Cron, a timer or a person.
+pub enum Starter {
+    /// Cron, a timer or a person, outside Kubernetes.
     Host,
-    /// A `CronJob`, for the run that was due in this minute since 1970.
-    CronJob { due_minute: u64 },
-    /// Any other Job. Its pod cannot tell a completed run from its own, so its retry would repeat the run.
+    /// A `CronJob`.
+    CronJob {
+        /// When the run was due, in minutes since 1970.
+        due_minute: u64,
+    },
+    /// Any other pod, such as that of a Job or with an init container. It cannot tell a completed run from its
+    /// own, so its retry would repeat the run.
     OtherJob,
+}
+
+impl Starter {
+    /// What has started this candidate.
+    #[must_use]
+    pub fn of(candidate: &CandidateInfo, is_in_pod: bool, now_wall_us: u64) -> Self {
+        match candidate.job.as_deref().and_then(|job| once::due_minute(job, now_wall_us)) {
+            Some(due_minute) => Self::CronJob { due_minute },
+            None if is_in_pod => Self::OtherJob,
+            None => Self::Host,
+        }
+    }
+
+    /// Whether the runs that begin in one minute are the same run. That never holds in a pod: its retry has another
+    /// name, and the next Job may follow at once.
+    pub(super) fn runs_once_per_minute(self, acquire: Acquire) -> bool {
+        self == Self::Host && matches!(acquire, Acquire::Once { has_default_hold: true, .. })
+    }
 }
 
 /// The leadership that keeps this process from running the job.
@@ -50,13 +77,9 @@ pub(super) struct Holder<'a> {
 }
 
 impl ScheduledRun {
-    pub(super) fn new(candidate: &CandidateInfo, started_wall_us: u64, hold: Duration) -> Self {
-        let starter = match candidate.job.as_deref().and_then(|job| once::due_minute(job, started_wall_us)) {
-            Some(due_minute) => Starter::CronJob { due_minute },
-            None if candidate.identity.contains(JOB_SEPARATOR) => Starter::OtherJob,
-            None => Starter::Host,
-        };
-        Self { started: Duration::from_micros(started_wall_us), hold, starter }
+    pub(super) fn new(starter: Starter, acquire: Acquire, started_wall_us: u64, hold: Duration) -> Self {
+        let is_once_per_minute = starter.runs_once_per_minute(acquire);
+        Self { started: Duration::from_micros(started_wall_us), hold, starter, is_once_per_minute }
     }
 
     /// How long before this process started the holder of this term was elected.
@@ -85,20 +108,21 @@ impl ScheduledRun {
         if let (Starter::CronJob { due_minute }, Some(other)) = (self.starter, self.due_minute_of(holder)) {
             return other != due_minute;
         }
-        let is_default = self.hold == once::DEFAULT_HOLD_AT_LEAST;
-        // With the default hold, a host may start late by that whole time, or within the same minute.
-        let max_age = if is_default { self.hold } else { (self.hold / 2).min(MAX_AGE_OF_SAME_RUN) };
-        let is_same_minute = is_default && self.is_in_same_minute(Duration::from_millis(holder.term));
+        // A shorter hold suggests a job that is due more often than cron can start one.
+        let min_age = if self.hold < USUAL_DELAY_OF_HOST { Duration::ZERO } else { USUAL_DELAY_OF_HOST };
+        let max_age = (self.hold / 2).clamp(min_age, MAX_AGE_OF_SAME_RUN);
+        let is_same_minute = self.is_run_of_same_minute(Duration::from_millis(holder.term));
         !self.hold.is_zero() && self.age_of(holder.term) > max_age && !is_same_minute
     }
 
-    /// Whether this leadership has begun in the minute, in UTC, in which this process started.
+    /// Whether this leadership is this run because it has begun in the minute, in UTC, in which this process started.
     pub(super) fn shares_minute_with(&self, tenure: &HistoryEntry) -> bool {
-        self.is_in_same_minute(tenure.from.since_1970())
+        self.is_run_of_same_minute(tenure.from.since_1970())
     }
 
-    fn is_in_same_minute(&self, elected: Duration) -> bool {
-        elected.as_secs() / 60 == self.started.as_secs() / 60
+    fn is_run_of_same_minute(&self, elected: Duration) -> bool {
+        self.is_once_per_minute
+            && elected.as_secs() / 60 == self.started.as_secs() / 60
             && self.started.saturating_sub(elected) < MAX_DELAY_IN_SAME_MINUTE
     }
 
@@ -125,6 +149,7 @@ mod tests {
             started: Duration::from_secs(DUE * 60 + second),
             hold: Duration::from_secs(hold_s),
             starter,
+            is_once_per_minute: false,
         }
     }
 
@@ -165,8 +190,23 @@ mod tests {
         assert!(!is_suspected(0, 30, 60) && is_suspected(0, 31, 60));
         assert!(!is_suspected(0, 10, 20) && is_suspected(0, 15, 20));
         assert!(!is_suspected(0, 30, 30) && is_suspected(0, 31, 30));
-        assert!(!is_suspected(50, 45, 30) && is_suspected(59, 59, 30), "timers");
+        assert!(is_suspected(50, 45, 30), "a hold that was given");
         assert!(!is_suspected(0, 50, 3_600) && is_suspected(0, 59, 3_600));
         assert!(!is_suspected(0, 3_600, 0), "a lock");
+    }
+
+    #[test]
+    fn holder_of_same_minute_is_not_suspected_on_host_with_default_hold() {
+        let acquire = Acquire::Once { retries_failures: false, has_default_hold: true };
+        let is_suspected = |starter, second: u64, age_s, hold_s| {
+            let started_us = (DUE * 60 + second) * 1_000_000;
+            let run = ScheduledRun::new(starter, acquire, started_us, Duration::from_secs(hold_s));
+            run.may_be_behind(&holder(&run, age_s))
+        };
+        for hold_s in [2, 30] {
+            assert!(!is_suspected(Starter::Host, 50, 45, hold_s));
+            assert!(is_suspected(Starter::Host, 59, 59, hold_s));
+            assert!(is_suspected(Starter::OtherJob, 50, 45, hold_s));
+        }
     }
 }

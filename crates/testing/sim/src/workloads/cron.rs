@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_agent::exec::{Contender, reads_history_first, wait_for_acquire_failure};
+use quorate_agent::exec::{Contender, Starter, reads_history_first, wait_for_acquire_failure};
 use quorate_config::once;
 use quorate_host::{clock, task};
 use quorate_proto::{EndReason, LeasePolicy};
@@ -61,11 +61,12 @@ pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<NotElectedReas
     handle.report(WorkEvent::CommandExpected);
     let control = joined.task.control.clone();
     let acquire = Acquire::Once { retries_failures: job.uid.is_some(), has_default_hold: true };
-    if reads_history_first(&handle, acquire) {
+    let starter = Starter::of(handle.candidate_info(), job.uid.is_some(), clock::now().wall_us);
+    if reads_history_first(starter, acquire) {
         control.stop_campaigning();
     }
     let contender =
-        Contender { handle: joined.task.handle.clone(), control, node, runtime: Handle::current() };
+        Contender { handle: joined.task.handle.clone(), control, node, runtime: Handle::current(), starter };
     let (gate, mut runs) = Gate::new();
     let election = task::spawn(joined.run(gate, removed));
 
