@@ -150,14 +150,16 @@ fn unused_text(unknown: &UnknownName, arguments: &PauseArguments, config: &Confi
         format!("these voters show neither candidates nor history for {}", config.election)
     };
     let remedy = if unknown.suggestions.is_empty() {
-        "check that the candidates have the same name, voters, database and keyPrefix.".to_owned()
+        let name = if common.all { "" } else { "name, " };
+        format!("check that the candidates have the same {name}voters, database and keyPrefix.")
     } else {
         format!("did you mean {}?", printable(&unknown.suggestions.join(", or ")))
     };
     if *allow_unused {
         return format!("warning: the pause {effect}: {cause}; {remedy}");
     }
-    format!("the pause {effect}: {cause}; {remedy} If the work has yet to start, give --allow-unused")
+    let undo = if common.dry_run { "" } else { ". Otherwise end this pause with `quorate resume`" };
+    format!("the pause {effect}: {cause}; {remedy} If the work has yet to start, give --allow-unused{undo}")
 }
 
 pub(super) fn resume(

@@ -106,7 +106,10 @@ fn remedy(before: &Workload, settings: &Settings, report: &mut Report) -> Option
 fn prefix_refusal(before: &Workload, old: &KeyPrefix, new: &KeyPrefix, mut remedy: String) -> Refusal {
     // Only a workload that is read from the cluster can show that it is scaled to 0.
     if !(before.is_live() && before.has_replicas()) {
-        remedy.push_str(". Inject the original manifest for that, which --remove restores");
+        remedy.push_str(
+            ". This file does not show that the pods are gone, so then inject the original manifest, which \
+             --remove restores",
+        );
     }
     let keep = match old {
         KeyPrefix::Given(prefix) if prefix.starts_with('<') => "keep --mode and --container".into(),
