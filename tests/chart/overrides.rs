@@ -383,18 +383,18 @@ fn following_the_advice_renders_what_has_run() {
             &json!({"voters": voters("x"), "allowSingleVoter": true}),
         ),
     ] {
-        let present = Parent::new(repo_root(), mode);
+        let current = Parent::new(repo_root(), mode);
         values["renderedOnly"] = true.into();
-        let refusal = present.refusal(&values, &Value::Null);
-        let followed = present.install(&follow(&refusal, values));
-        assert_eq!(followed[0]["data"], present.install(has_run)[0]["data"], "{refusal}");
+        let refusal = current.refusal(&values, &Value::Null);
+        let followed = current.install(&follow(&refusal, values));
+        assert_eq!(followed[0]["data"], current.install(has_run)[0]["data"], "{refusal}");
     }
 }
 
 #[test]
 fn flag_cannot_take_its_name_from_variable() {
     for mode in [Mode::Exec, Mode::Standalone, Mode::Sidecar] {
-        let present = Parent::new(repo_root(), mode);
+        let current = Parent::new(repo_root(), mode);
         let with = |words: &str| {
             let values = options(words);
             if mode.has_work() { values } else { json!({"extraArgs": values["work"]["options"]}) }
@@ -406,9 +406,9 @@ fn flag_cannot_take_its_name_from_variable() {
             "--once $(OPT)",
             "--allow-single-voter $(OPT)",
         ] {
-            let refusal = present.refusal(&with(words), &Value::Null);
+            let refusal = current.refusal(&with(words), &Value::Null);
             assert!(refusal.contains("$(OPT), which bypasses") && !refusal.contains("hunter2"), "{refusal}");
         }
-        present.assert_accepts(&with("--identity $(POD_NAME) --cluster=$(ZONE)"), &Value::Null);
+        current.assert_accepts(&with("--identity $(POD_NAME) --cluster=$(ZONE)"), &Value::Null);
     }
 }
