@@ -11,9 +11,9 @@ use quorate_config::{Environment, election_names, keys};
 /// Whom the variables, the port and the publishers in the environment and the configuration file are meant for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SettingsOwner {
-    /// They are all meant for this command.
+    /// The settings are all meant for this command.
     Command,
-    /// They may belong to a service, inside which this line runs. The line leaves them alone.
+    /// The settings may belong to a service, inside which this line runs. The line leaves them alone.
     OuterService,
     /// The line is what a pod exists for, so the port and the publishers are its own. It ignores the variables.
     Pod,

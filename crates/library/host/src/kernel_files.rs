@@ -1,6 +1,6 @@
 //! Reads the kernel's files in `/proc`.
 //!
-//! They need not be UTF-8. They contain the names of processes, mounts and control groups, which are any bytes,
+//! These files need not be UTF-8. The names of processes, mounts and control groups in them are any bytes,
 //! and the kernel cuts the name of a process at 15 bytes, also within a character.
 
 use std::ffi::OsStr;

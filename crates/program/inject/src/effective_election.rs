@@ -26,7 +26,7 @@ pub(crate) struct EffectiveElection {
 pub(crate) enum KeyPrefix {
     /// A flag or a variable sets it.
     Given(String),
-    /// It is that of a mounted configuration file, such as a release's.
+    /// The election of a mounted configuration file, such as a release's.
     OfFile,
     /// Nothing sets it.
     Default,

@@ -233,7 +233,7 @@ pub(crate) struct JobStart {
     pub(crate) host: usize,
     /// Until it starts the job or gives up.
     pub(crate) span: Span,
-    /// The same by the wall clock of its host, since 1970.
+    /// The span by the wall clock of its host, since 1970.
     pub(crate) wall_span: Span,
     pub(crate) obstacle: Option<NotElectedReason>,
 }

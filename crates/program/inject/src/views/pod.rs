@@ -77,7 +77,7 @@ impl VolumeMount<'_> {
         self.mount_path().trim_end_matches('/') == directory
     }
 
-    /// Whether it mounts the directory, or something in it.
+    /// Whether this mount is the directory, or something in it.
     pub(crate) fn is_within(self, directory: &str) -> bool {
         self.mount_path().strip_prefix(directory).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     }
