@@ -24,9 +24,9 @@ pub(crate) struct EffectiveElection {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum KeyPrefix {
-    /// A flag or a variable sets it.
+    /// The key prefix that a flag or a variable sets.
     Given(String),
-    /// The election of a mounted configuration file, such as a release's.
+    /// The key prefix of a mounted configuration file, such as a release's.
     OfFile,
     /// Nothing sets it.
     Default,

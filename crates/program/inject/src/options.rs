@@ -132,19 +132,19 @@ impl GivenOption {
         Self { flag: flag.into(), value: value.into(), words: vec![word] }
     }
 
-    /// Whether it sets the target of a health check.
+    /// Whether this option sets the target of a health check.
     #[must_use]
     pub fn is_health_check(&self) -> bool {
         HEALTH_CHECK_FLAGS.contains(&self.flag.as_str())
     }
 
-    /// Whether it names or adjusts a health check.
+    /// Whether this option names or adjusts a health check.
     #[must_use]
     pub fn is_for_health(&self) -> bool {
         self.flag.starts_with("--health-")
     }
 
-    /// Whether it names one of the former voters.
+    /// Whether this option names one of the former voters.
     #[must_use]
     pub fn is_former_voter(&self) -> bool {
         self.flag == "--former-voter"
