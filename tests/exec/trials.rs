@@ -350,7 +350,7 @@ fn failed_trial_of_election_set_reports_health_check_and_retry_command() {
     eventually("the verdict is shown", || {
         let status = fixture.run_cli(&["status", "--election=others"]);
         status.contains(
-            "(the health check failed). `quorate switchover --to new --election NAME` tries it again",
+            "(the health check failed with exit code 1). `quorate switchover --to new --election NAME` tries it again",
         )
     });
 }

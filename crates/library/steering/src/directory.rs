@@ -16,7 +16,8 @@ use quorate_proto::{Moment, Term};
 use quorate_redis::check_election;
 use quorate_runtime::{
     Absence, CandidateControl, CandidateInfo, ElectionHandle, ElectionProgress, ElectionTask, ElectionView,
-    Ending, MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier, WorkEvent, WorkHandle, WorkState,
+    Ending, FailureCause, MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier, WorkEvent,
+    WorkHandle, WorkState,
 };
 use tokio::sync::watch;
 
@@ -88,9 +89,9 @@ impl ElectionEntry {
         self.control.absence().is_some()
     }
 
-    fn set_worker_healthy(&self, is_healthy: bool) {
-        self.work.report(WorkEvent::WorkerUnhealthy(!is_healthy));
-        if is_healthy { self.control.campaign() } else { self.control.stop_campaigning() }
+    fn set_worker_failure(&self, failure: Option<FailureCause>) {
+        self.work.report(WorkEvent::WorkerFailure(failure));
+        if failure.is_none() { self.control.campaign() } else { self.control.stop_campaigning() }
     }
 }
 
@@ -179,20 +180,20 @@ impl Directory {
         let name = entry.handle.candidate_info().election.clone();
         self.shared.entries.send_modify(|entries| {
             if self.shared.is_unhealthy.load(Ordering::Relaxed) {
-                entry.set_worker_healthy(false);
+                entry.set_worker_failure(Some(FailureCause::HealthCheck { detail: None }));
             }
             self.shared.resignations.apply_to(&entry);
             entries.insert(name, entry);
         });
     }
 
-    /// While their worker is not healthy, all elections hand over and do not campaign, including those that
+    /// While their worker has a `failure`, all elections hand over and do not campaign, including those that
     /// join.
-    pub fn set_worker_healthy(&self, is_healthy: bool) {
+    pub fn set_worker_failure(&self, failure: Option<FailureCause>) {
         self.shared.entries.send_if_modified(|entries| {
-            self.shared.is_unhealthy.store(!is_healthy, Ordering::Relaxed);
+            self.shared.is_unhealthy.store(failure.is_some(), Ordering::Relaxed);
             for entry in entries.values() {
-                entry.set_worker_healthy(is_healthy);
+                entry.set_worker_failure(failure);
             }
             false
         });

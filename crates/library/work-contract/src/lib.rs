@@ -12,7 +12,7 @@ mod status;
 mod watchdog;
 
 pub use claim::{Claim, Margins, StopDecision};
-pub use failure::FailureCause;
+pub use failure::{FailureCause, FailureDetail, describe_exit_code};
 pub use state::{CutOff, JobEnd, RunResult, WorkEnd, WorkState};
 pub use status::{CooldownCause, WorkEvent, WorkResults, WorkStatus};
 pub use watchdog::Watchdog;

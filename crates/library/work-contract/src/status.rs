@@ -20,8 +20,8 @@ pub enum WorkEvent {
     Tried,
     /// Sets whether the work is still being prepared, and so cannot begin yet.
     Preparing(bool),
-    /// Sets whether a sidecar's worker fails its health check.
-    WorkerUnhealthy(bool),
+    /// Sets how a sidecar's worker fails its health check; `None` while the worker is healthy.
+    WorkerFailure(Option<FailureCause>),
     /// Sets whether a leadership has ended, but something that publishes it, such as a pod label, was not
     /// withdrawn in time.
     Stuck(bool),
@@ -49,7 +49,7 @@ pub enum WorkEvent {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct WorkStatus {
     is_preparing: bool,
-    is_worker_unhealthy: bool,
+    worker_failure: Option<FailureCause>,
     is_stuck: bool,
     cooldown_cause: Option<CooldownCause>,
     /// The state of the supervised command. `None` if the candidate has no command, so that only the lease
@@ -109,7 +109,7 @@ impl WorkStatus {
     pub fn apply(&mut self, event: WorkEvent, now: Moment) -> bool {
         match (event, &mut self.command) {
             (WorkEvent::Preparing(value), _) => self.is_preparing = value,
-            (WorkEvent::WorkerUnhealthy(value), _) => self.is_worker_unhealthy = value,
+            (WorkEvent::WorkerFailure(failure), _) => self.worker_failure = failure,
             (WorkEvent::Stuck(value), _) => self.is_stuck = value,
             (WorkEvent::Cooldown(cause), _) => self.cooldown_cause = Some(cause),
             (WorkEvent::CommandExpected, command) => *command = Some(Command::default()),
@@ -146,7 +146,7 @@ impl WorkStatus {
     /// Whether a sidecar's worker fails its health check.
     #[must_use]
     pub fn is_worker_unhealthy(&self) -> bool {
-        self.is_worker_unhealthy
+        self.worker_failure.is_some()
     }
 
     /// Whether the work of a leadership has ended, but something that publishes the leadership, such as a pod
@@ -159,7 +159,7 @@ impl WorkStatus {
     /// Whether work could begin: it is not stuck, preparing or unhealthy.
     #[must_use]
     pub fn can_start_work(&self) -> bool {
-        !(self.is_stuck || self.is_preparing || self.is_worker_unhealthy)
+        !(self.is_stuck || self.is_preparing || self.is_worker_unhealthy())
     }
 
     /// Whether the candidate has a command that is not yet known to have run successfully.
@@ -230,8 +230,7 @@ impl WorkStatus {
     /// unhealthy now counts too.
     #[must_use]
     pub fn failure(&self, term: Term) -> Option<FailureCause> {
-        let of_worker = self.is_worker_unhealthy.then_some(FailureCause::HealthCheck);
-        self.work_in_term(term).map_or(of_worker, |work| work.failure)
+        self.work_in_term(term).map_or(self.worker_failure, |work| work.failure)
     }
 
     /// How the job of this term has ended.

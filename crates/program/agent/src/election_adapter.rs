@@ -11,8 +11,8 @@ use quorate_host::clock;
 use quorate_proto::{Cooldown, Moment, Now};
 use quorate_redis::{object_name, without_slot};
 use quorate_runtime::{
-    CandidateControl, Claim, CooldownCause, ElectionHandle, MetricEvent, MetricsSink, Resigner, StopDecision,
-    WorkEnd, WorkEvent, WorkHandle, WorkState,
+    CandidateControl, Claim, CooldownCause, ElectionHandle, FailureCause, MetricEvent, MetricsSink, Resigner,
+    StopDecision, WorkEnd, WorkEvent, WorkHandle, WorkState,
 };
 use quorate_steering::{Directory, Node};
 use quorate_supervisor::gate::runner::{Acquire, CommandPlan, NotElectedReason, Report};
@@ -163,7 +163,7 @@ impl WorkerElections for AllElections {
         self.0.all().iter().any(|entry| entry.handle.holds(now))
     }
 
-    fn set_worker_healthy(&self, is_healthy: bool) {
-        self.0.set_worker_healthy(is_healthy);
+    fn set_worker_failure(&self, failure: Option<FailureCause>) {
+        self.0.set_worker_failure(failure);
     }
 }

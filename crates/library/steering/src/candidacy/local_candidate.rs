@@ -6,7 +6,7 @@ use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_proto::balance::MemberId;
 use quorate_redis::Note;
-use quorate_runtime::{CandidateInfo, SteeringHandle};
+use quorate_runtime::{CandidateInfo, SteeringHandle, describe_exit_code};
 
 use super::obstacle::Obstacle;
 use crate::notes::digest::Digest;
@@ -148,7 +148,7 @@ impl LocalCandidate {
         self.candidate.is_handing_over =
             unable == Some(Obstacle::HandingOver) && matches!(exit_code, None | Some(0));
         let unable = unable.map(Obstacle::message).map(|why| match exit_code {
-            Some(code @ 1..) => format!("{why}: its command ended with exit code {code}"),
+            Some(code @ 1..) => format!("{why}: its command ended with {}", describe_exit_code(code)),
             _ => why.to_owned(),
         });
 

@@ -29,8 +29,8 @@ pub(super) struct HelperRunner {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum HelperError {
     /// The program ran, and exited with an error.
-    #[error("{0}")]
-    Failed(String),
+    #[error("{why}")]
+    Failed { code: u8, why: String },
     /// The program could not be started.
     #[error("{0}")]
     NotRun(String),
@@ -54,8 +54,10 @@ impl HelperRunner {
             (code::NOT_EXECUTABLE | code::NOT_FOUND, Some(line)) if line.contains(CANNOT_RUN_PREFIX) => {
                 Err(HelperError::NotRun(line))
             }
-            (code, None) => Err(HelperError::Failed(format!("it exits with {code}"))),
-            (code, Some(line)) => Err(HelperError::Failed(format!("it exits with {code}: {line}"))),
+            (code, None) => Err(HelperError::Failed { code, why: format!("it exits with {code}") }),
+            (code, Some(line)) => {
+                Err(HelperError::Failed { code, why: format!("it exits with {code}: {line}") })
+            }
         }
     }
 }

@@ -38,7 +38,7 @@ use nix::sys::signal::Signal;
 use quorate_host::clock;
 use quorate_host::deadline_timer::DeadlineTimer;
 use quorate_proto::{EndReason, Moment, Term, whole_ms};
-use quorate_work_contract::{FailureCause, WorkState};
+use quorate_work_contract::WorkState;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
@@ -275,9 +275,9 @@ impl Runner {
                 // If the kernel refuses the timer, this loop checks again at once.
                 fired = self.wakeup_timer.wait(next_wakeup, now) => drop(fired),
                 signal = self.forwarded_signals.next() => leader_run.forward(signal),
-                why = &mut health_failure => {
-                    self.link.report(Report::Unhealthy(term, FailureCause::HealthCheck));
-                    self.policy.resign_unhealthy(&leader_run.work, &why);
+                failure = &mut health_failure => {
+                    self.link.report(Report::Unhealthy(term, failure.cause));
+                    self.policy.resign_unhealthy(&leader_run.work, &failure.why);
                     leader_run.work.has_failed_health_check = true;
                     health_failure = Box::pin(pending());
                 }
@@ -448,7 +448,7 @@ impl Runner {
                 // If the kernel refuses the timer, this loop checks again at once.
                 fired = wakeup_timer.wait(next_wakeup, now.at) => drop(fired),
                 signal = forwarded_signals.next() => process.forward(signal, policy),
-                why = &mut process.health_failure => process.handle_unhealthy(&why, spawner, policy),
+                failure = &mut process.health_failure => process.handle_unhealthy(&failure, spawner, policy),
             }
         }
     }

@@ -4,6 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use hyper::StatusCode;
+use quorate_work_contract::FailureDetail;
 use tokio::net::TcpStream;
 
 use super::manifest::{Action, Hook, HttpGet};
@@ -29,19 +30,20 @@ pub(super) enum ProbeResult {
     Passed,
     Failed {
         why: String,
-        /// Nothing listens yet, so the work has not seen the attempt.
-        is_refused: bool,
+        /// The part of `why` that may be stored in the history.
+        detail: Option<FailureDetail>,
     },
     /// The probe's program cannot be run, or the body of its response breaks off. The kubelet counts this as
     /// neither a success nor a failure.
     Unknown(String),
 }
 
-impl ProbeResult {
-    fn failed(why: String) -> Self {
-        Self::Failed { why, is_refused: false }
-    }
+/// A response whose status is neither a success nor a redirection.
+#[derive(Debug, thiserror::Error)]
+#[error("it answers {0}")]
+struct BadStatus(StatusCode);
 
+impl ProbeResult {
     /// The verdict's name in logs.
     pub(super) fn as_str(&self) -> &'static str {
         match self {
@@ -70,7 +72,10 @@ impl ProbeRunner {
             Err(_) if has_head => {
                 ProbeResult::Unknown(format!("the response does not end within {timeout:?}"))
             }
-            Err(_) => ProbeResult::failed(format!("no answer within {timeout:?}")),
+            Err(_) => ProbeResult::Failed {
+                why: format!("no answer within {timeout:?}"),
+                detail: Some(FailureDetail::Timeout),
+            },
         }
     }
 
@@ -126,7 +131,10 @@ impl ProbeRunner {
                     Err(HelperError::NotRun(why)) if rules == ProbeRules::Kubelet => {
                         ProbeResult::Unknown(why)
                     }
-                    Err(error) => ProbeResult::failed(error.to_string()),
+                    Err(HelperError::NotRun(why)) => ProbeResult::Failed { why, detail: None },
+                    Err(HelperError::Failed { code, why }) => {
+                        ProbeResult::Failed { why, detail: Some(FailureDetail::Exit { code }) }
+                    }
                 };
             }
             Action::Sleep(_) => return ProbeResult::Unknown("sleep is not a probe".to_owned()),
@@ -170,7 +178,7 @@ impl ProbeRunner {
                     ProbeRules::HealthCheck => error.to_string(),
                     ProbeRules::Kubelet => format!("{}: {error}", http::authority(host, port)),
                 },
-                is_refused: error.kind() == io::ErrorKind::ConnectionRefused,
+                detail: detail_of(&error),
             },
         }
     }
@@ -182,5 +190,13 @@ impl ProbeRunner {
 
 fn check_status(status: StatusCode) -> io::Result<()> {
     let is_good = status.is_success() || status.is_redirection();
-    is_good.then_some(()).ok_or_else(|| io::Error::other(format!("it answers {status}")))
+    is_good.then_some(()).ok_or_else(|| io::Error::other(BadStatus(status)))
+}
+
+fn detail_of(error: &io::Error) -> Option<FailureDetail> {
+    if error.kind() == io::ErrorKind::ConnectionRefused {
+        return Some(FailureDetail::Refused);
+    }
+    let BadStatus(status) = error.get_ref()?.downcast_ref::<BadStatus>()?;
+    Some(FailureDetail::HttpStatus { code: status.as_u16() })
 }

@@ -4,8 +4,10 @@ use std::fmt;
 use std::time::Duration;
 
 use quorate_host::clock;
+use quorate_work_contract::FailureCause;
 use serde::{Deserialize, Serialize};
 
+use super::ProbeFailure;
 use super::early_checks::EarlyChecks;
 use super::handler::{ProbeResult, ProbeRules, ProbeRunner};
 pub use super::health_target::{
@@ -98,7 +100,7 @@ impl HealthCheck {
         probe_runner: &ProbeRunner,
         on_pass: impl Fn(),
         wait_for_turn: impl AsyncFn(),
-    ) -> String {
+    ) -> ProbeFailure {
         let election = &probe_runner.election;
         let mut is_starting = true;
         let mut prober = self.prober(probe_runner);
@@ -121,7 +123,7 @@ impl HealthCheck {
             next_check.await;
 
             let failed_before = prober.consecutive_failures();
-            let ProbeResult::Failed { why, .. } = prober.attempt().await else {
+            let ProbeResult::Failed { why, detail } = prober.attempt().await else {
                 tracing::debug!(election, failed_before, "health check passed");
                 is_starting = false;
                 early_checks = None;
@@ -143,7 +145,8 @@ impl HealthCheck {
             }
 
             if prober.has_failed() {
-                return format!("{}: {why}", self.probe);
+                let why = format!("{}: {why}", self.probe);
+                return ProbeFailure { cause: FailureCause::HealthCheck { detail }, why, grace_period: None };
             }
         }
     }

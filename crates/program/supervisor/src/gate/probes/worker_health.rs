@@ -8,8 +8,10 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{Moment, whole_ms};
+use quorate_work_contract::FailureCause;
 use tokio::sync::oneshot;
 
+use super::ProbeFailure;
 use super::handler::{ProbeResult, ProbeRunner};
 use super::health::{EarlyCheckMode, HealthCheck};
 use crate::gate::children::{ChildStarter, Children};
@@ -30,9 +32,9 @@ pub trait WorkerElections: Send + 'static {
     /// Whether this candidate leads any of the elections at `now`.
     fn leads_any(&self, now: Moment) -> bool;
 
-    /// Records the worker's health. While the worker is unhealthy, the candidate hands over all elections and
-    /// does not campaign.
-    fn set_worker_healthy(&self, is_healthy: bool);
+    /// Records how the worker fails its health check, or `None` if it is healthy. While the worker is
+    /// unhealthy, the candidate hands over all elections and does not campaign.
+    fn set_worker_failure(&self, failure: Option<FailureCause>);
 }
 
 /// How the worker of all elections of a process is checked.
@@ -55,7 +57,7 @@ impl WorkerHealth {
     ///
     /// The system refuses a thread or a signal handler.
     pub fn start(self, elections: impl WorkerElections) -> io::Result<oneshot::Receiver<()>> {
-        elections.set_worker_healthy(false);
+        elections.set_worker_failure(Some(FailureCause::HealthCheck { detail: None }));
         let (is_running, thread_exit) = oneshot::channel();
         thread::start("quorate-health", Children::new, move |runtime, mut children| {
             let _is_running = is_running;
@@ -85,13 +87,14 @@ impl WorkerHealth {
         loop {
             wait_until_healthy(&check, &probe_runner).await;
             tracing::info!(%election, "the worker is healthy: campaigning");
-            elections.set_worker_healthy(true);
+            elections.set_worker_failure(None);
 
             let started_at = clock::now().at;
-            let why = check.until_unhealthy(&probe_runner, || (), async || ()).await;
+            let ProbeFailure { cause, why, .. } =
+                check.until_unhealthy(&probe_runner, || (), async || ()).await;
             let now = clock::now().at;
             let leads = elections.leads_any(now);
-            elections.set_worker_healthy(false);
+            elections.set_worker_failure(Some(cause));
             if leads {
                 let pause = backoff.next_delay(now.observer_elapsed(started_at));
                 tracing::warn!(%election, why, pause_ms = whole_ms(pause), "the work is unhealthy: handing over");

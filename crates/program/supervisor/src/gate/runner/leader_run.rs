@@ -7,7 +7,7 @@ use futures_util::future::LocalBoxFuture;
 use nix::sys::signal::Signal;
 use quorate_host::{clock, cpu};
 use quorate_proto::{EndReason, Moment, Term, end_reason_str, whole_ms};
-use quorate_work_contract::WorkState;
+use quorate_work_contract::{FailureCause, WorkState};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
@@ -70,6 +70,7 @@ impl LeaderRun {
                 tracing::error!(target: LOG_TARGET, %election, term, %error,
                     "the command cannot be started: handing over");
                 kill_timer.disarm_or_log();
+                link.report(Report::Unhealthy(term, FailureCause::NotStarted));
                 policy.back_off_after_failed_start(Duration::ZERO);
                 return None;
             }

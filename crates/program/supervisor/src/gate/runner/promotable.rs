@@ -7,7 +7,7 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
-use quorate_work_contract::WorkState;
+use quorate_work_contract::{FailureCause, WorkState};
 use tokio::sync::mpsc;
 
 use super::cleanup::{CleanupDemotion, NO_TERM};
@@ -21,6 +21,7 @@ use super::spawner::Spawner;
 use super::{CommandPlan, ElectionLink, ExecOutcome, GateCommand, Report, StopCause, stops_standby};
 use crate::gate::health::{EarlyCheckMode, HealthCheck};
 use crate::gate::kill_timer::KillTimer;
+use crate::gate::probes::ProbeFailure;
 use crate::guardian::CommandSpec;
 
 /// How long killed processes may take to exit before an error is logged, while the candidate holds no lease.
@@ -36,7 +37,7 @@ pub(super) struct PromotableProcess {
     /// The command's processes; `None` once all have exited.
     work: Option<ProcessTree>,
     /// Completes with the reason once the command has failed its health check too often.
-    pub(super) health_failure: Pin<Box<dyn Future<Output = String>>>,
+    pub(super) health_failure: Pin<Box<dyn Future<Output = ProbeFailure>>>,
     /// The earliest time for the next start of the command.
     next_start: Moment,
     /// When the command's processes are killed. Set once the command has exited, or was asked to stop for a
@@ -174,6 +175,7 @@ impl PromotableProcess {
             });
             return;
         }
+        self.link.report(Report::Unhealthy(term, FailureCause::NotStarted));
         let pause = policy.back_off_after_failed_start(Duration::ZERO);
         tracing::warn!(election = %self.link.name(), term, pause_ms = whole_ms(pause),
             "the command does not run: handing over");
@@ -181,11 +183,17 @@ impl PromotableProcess {
 
     /// Handles a failed health check. A leader hands over. A standby does not campaign while it is unhealthy,
     /// and for a backoff delay after that.
-    pub(super) fn handle_unhealthy(&mut self, why: &str, spawner: &Spawner, policy: &mut SupervisionPolicy) {
-        if let (Some(work), Some(_)) = (&self.work, &self.promoted_term) {
-            policy.resign_unhealthy(work, why);
+    pub(super) fn handle_unhealthy(
+        &mut self,
+        failure: &ProbeFailure,
+        spawner: &Spawner,
+        policy: &mut SupervisionPolicy,
+    ) {
+        if let (Some(work), Some(promoted_term)) = (&self.work, &self.promoted_term) {
+            self.link.report(Report::Unhealthy(promoted_term.lease.term, failure.cause));
+            policy.resign_unhealthy(work, &failure.why);
         } else {
-            policy.suspend_unhealthy(why);
+            policy.suspend_unhealthy(&failure.why);
         }
         // Restart the health check without a start period, because the command has already had one.
         let check = self.plan.health.clone().map(|check| HealthCheck {

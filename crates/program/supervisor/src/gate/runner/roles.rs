@@ -13,7 +13,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, killpg};
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Now, Term, end_reason_str, whole_ms};
-use quorate_work_contract::WorkState;
+use quorate_work_contract::{FailureCause, FailureDetail, WorkState};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
@@ -99,6 +99,7 @@ impl PromotedTerm {
             Err(error) => {
                 tracing::error!(%election, term, %error, "the promotion cannot be started: handing over");
                 kill_timer.disarm_or_log();
+                link.report(Report::Unhealthy(term, FailureCause::Promotion { detail: None }));
                 policy.back_off_after_failed_start(Duration::ZERO);
                 None
             }
@@ -196,6 +197,9 @@ impl PromotedTerm {
             tracing::info!(%election, term, took_ms, "command promoted");
             self.link.report(Report::Work(term, WorkState::Ready));
         } else {
+            let is_late = ended.signal.is_some() && took >= self.roles.promote_timeout;
+            let detail = Some(if is_late { FailureDetail::Timeout } else { FailureDetail::Exit { code } });
+            self.link.report(Report::Unhealthy(term, FailureCause::Promotion { detail }));
             let pause = policy.back_off_after_failed_start(took);
             tracing::error!(%election, term, code, took_ms, pause_ms = whole_ms(pause),
                 "the promotion failed: handing over");

@@ -94,7 +94,7 @@ impl Spawner {
         &self,
         check: Option<HealthCheck>,
         term: Option<Term>,
-    ) -> LocalBoxFuture<'static, String> {
+    ) -> LocalBoxFuture<'static, ProbeFailure> {
         let Some(check) = check else { return Box::pin(pending()) };
         let handlers = self.probe_runner(term);
         let link = Rc::clone(&self.link);
