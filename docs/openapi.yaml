@@ -775,7 +775,7 @@ components:
         from: { $ref: "#/components/schemas/Time" }
         to: { type: [string, "null"], format: date-time, description: "Null while it leads, or if it is not known when it crashed." }
         endedBefore: { $ref: "#/components/schemas/Time", description: "If it is not known when it crashed: when the next one began." }
-        ended: { type: [string, "null"], description: Why it ended (docs/operate/pause-and-switchover.md). }
+        ended: { type: [string, "null"], description: How it ended (docs/operate/pause-and-switchover.md). }
         by: { type: [string, "null"], description: "Who asked for the end: a person, or the candidate on trial." }
         nobodyLedMs: { type: [number, "null"], description: How long nobody had led before it. }
         exitCode: { type: integer, description: "The exit code of the command of `exec`, if that ended by itself." }
@@ -787,6 +787,35 @@ components:
         expiredTerm: { $ref: "#/components/schemas/Term", description: "The previous leader's term, if its lease expired." }
         address: { type: string, description: "The leader's `advertise` address." }
         failure: { type: string, description: "Which health check, probe or hook failed, as a message for people." }
+        cause: { $ref: "#/components/schemas/Cause" }
+        explanation: { type: string, description: "The cause as a sentence for people, as in `quorate history`. The wording may change." }
+
+    Cause:
+      description: What caused the end of a leadership (docs/reference/churn.md). Absent while it lasts. Later versions may add kinds.
+      type: object
+      required: [kind]
+      properties:
+        kind:
+          type: string
+          examples: [voters, stall, clock, work, unready, stuck, exited, statusFile, containerKilled, clientSilent, operator, eviction, rollout, stopped, planned, unknown]
+        silent: { type: array, items: { type: string }, description: "For `voters`: those that did not answer in time." }
+        failing: { type: array, items: { type: string }, description: "For `voters`: those that answered with errors." }
+        denying: { type: array, items: { type: string }, description: "For `voters`: those that did not have the lease." }
+        ms: { $ref: "#/components/schemas/Milliseconds", description: "For `stall`: how long it lasted at least." }
+        failure:
+          description: "For `work`: how it failed."
+          type: object
+          required: [kind]
+          properties:
+            kind: { type: string, examples: [exit, healthCheck, promotion, postStartHook, startupProbe, livenessProbe, notStarted, heldTooLong, other] }
+            code: { type: integer, description: "For `exit`: the command's exit code." }
+            detail:
+              description: "For `healthCheck` and `promotion`, if it is known."
+              type: object
+              required: [kind]
+              properties:
+                kind: { type: string, examples: [exit, httpStatus, refused, timeout] }
+                code: { type: integer, description: The exit code or the HTTP status. }
 
     LeaderChange:
       type: object
@@ -795,7 +824,7 @@ components:
         term: { $ref: "#/components/schemas/Term", description: "The term that ended. `history` lacks it if its leader crashed at once." }
         at: { $ref: "#/components/schemas/Time", description: "When it ended, or else when the next one began." }
         cause:
-          description: A clean stop is a `rollout`, a `disruption` or `undecided` in a pod, and a `restart` or `restartLoop` on a host.
+          description: The kind of change. A clean stop is a `rollout`, a `disruption` or `undecided` in a pod, and a `restart` or `restartLoop` on a host.
           enum: [fault, switchover, disruption, restartLoop, restart, rollout, undecided, planned]
         churn: { type: boolean, description: Whether the change counts as churn. }
 

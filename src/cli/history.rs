@@ -1,8 +1,5 @@
 //! `quorate history`: who led, from when to when, and why each leadership ended.
 
-mod legend;
-
-use std::io::{self, Write};
 use std::time::Duration;
 
 use clap::Args;
@@ -10,7 +7,7 @@ use quorate_admin::history::{Entry, History, entries};
 use quorate_config::{Config, LoadedConfig, duration};
 use quorate_proto::{Term, whole_ms};
 use quorate_runtime::{Ending, HistoryEntry, WallTime};
-use quorate_steering::churn::Cause;
+use quorate_steering::churn::ChangeKind;
 use quorate_steering::format_gap;
 
 use super::flags::{ConfigFlags, election_name, hide_candidate_flags};
@@ -48,8 +45,8 @@ candidate ran, the leadership may have ended long before the next one began: TO 
 
 Exits with 0, and with 69 if fewer than a quorum of voters respond, or they store another list of voters.";
 
-const HEADINGS: [&str; 9] =
-    ["ELECTION", "TERM", "LEADER", "FROM", "TO", "LED FOR", "ENDED", "NOBODY LED BEFORE", "CHURN"];
+const HEADINGS: [&str; 10] =
+    ["ELECTION", "TERM", "LEADER", "FROM", "TO", "LED FOR", "ENDED", "NOBODY LED BEFORE", "CHURN", "CAUSE"];
 
 pub(super) fn execute(loaded: LoadedConfig, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
     block_on(print_history(&print_warnings(loaded), arguments))?
@@ -76,12 +73,6 @@ async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow:
             table(&history.tenures, &history.leading_terms().await, ColourMode::for_stdout())
         }
     })?;
-
-    let legend = legend::of(&history.tenures);
-    if arguments.output == OutputFormat::Text && !legend.is_empty() {
-        // Not on standard output, where scripts count or search the rows. The table is complete without it.
-        let _ = writeln!(io::stderr(), "\n{}", legend.join("\n"));
-    }
     Ok(Exit::Success)
 }
 
@@ -89,7 +80,7 @@ fn table(history: &[HistoryEntry], leading: &[Term], colour_mode: ColourMode) ->
     colour_mode.table(HEADINGS, entries(history).iter().map(|entry| (TextStyle::None, row(entry, leading))))
 }
 
-fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 9] {
+fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 10] {
     let tenure = entry.tenure;
     let HistoryEntry { election, identity, term, from, to, ended_before, ended, by, nobody_led_ms, .. } =
         tenure;
@@ -112,17 +103,18 @@ fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 9] {
         or_dash(ended.as_ref().map(|ended| format!("{}{by}{}", ended.word(), exit_details(tenure)))),
         or_dash(nobody_led_ms.map(format_gap).or_else(gap_between_rows)),
         describe_churn(entry),
+        or_dash(tenure.explanation()),
     ]
 }
 
 /// How many changes of an entry count as churn, with the reasons that the other columns do not show.
 fn describe_churn(entry: &Entry<'_>) -> String {
-    let reason = entry.cause.and_then(|cause| match cause {
-        Cause::Disruption => Some("no rollout"),
-        Cause::RestartLoop => Some("restart loop"),
-        Cause::Rollout => Some("rollout"),
-        Cause::Undecided => Some("undecided"),
-        Cause::Fault | Cause::Switchover | Cause::Restart | Cause::Planned => None,
+    let reason = entry.kind.and_then(|kind| match kind {
+        ChangeKind::Disruption => Some("no rollout"),
+        ChangeKind::RestartLoop => Some("restart loop"),
+        ChangeKind::Rollout => Some("rollout"),
+        ChangeKind::Undecided => Some("undecided"),
+        ChangeKind::Fault | ChangeKind::Switchover | ChangeKind::Restart | ChangeKind::Planned => None,
     });
     let crash = entry.follows_unlisted_crash.then_some("an unlisted leader crashed before");
     let reasons: Vec<_> = reason.into_iter().chain(crash).collect();
@@ -157,7 +149,18 @@ fn format_elapsed(from: WallTime, to: WallTime) -> Option<String> {
 #[cfg(test)]
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use std::collections::BTreeSet;
+
     use super::*;
+
+    #[test]
+    fn manual_lists_all_endings() {
+        let page = include_str!("../../docs/reference/commands.md");
+        let table = page.lines().skip_while(|line| !line.starts_with("| `ENDED`")).skip(2);
+        let cells = table.map_while(|row| row.split('|').nth(1));
+        let words: BTreeSet<_> = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
+        assert_eq!(words, Ending::KNOWN.iter().map(Ending::word).collect());
+    }
 
     #[test]
     fn history_row_shows_duration_and_end_reason() {
@@ -168,7 +171,7 @@ mod tests {
         .unwrap();
         let text = table(std::slice::from_ref(&tenure), &[], ColourMode::Plain);
         assert!(
-            text.contains("2026-01-02T04:04:06.500Z  1h2s     pause by ann@ops  3.1 ms             -\n"),
+            text.contains("2026-01-02T04:04:06.500Z  1h2s     pause by ann@ops  3.1 ms             -      ann@ops paused the election\n"),
             "{text}"
         );
         assert_eq!(

@@ -1,6 +1,7 @@
 //! What operators do with a running election, on real servers: `pause`, `resume`, `switchover`, priorities,
 //! `history`.
 
+mod causes;
 mod churn;
 mod crowding;
 mod history;

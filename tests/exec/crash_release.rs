@@ -42,13 +42,12 @@ fn standby_takes_over_from_restarted_container_and_crash_counts_once() {
 
     let history =
         quorate_with_long_timeout(&["history", "--election=orders"], &fixture.voters).output().unwrap();
-    let (table, legend) =
-        (String::from_utf8(history.stdout).unwrap(), String::from_utf8(history.stderr).unwrap());
+    let table = String::from_utf8(history.stdout).unwrap();
     assert_eq!(table.matches(" lapsed (container killed) ").count(), 1, "{table}");
-    assert!(
-        legend.trim().starts_with("lapsed (container killed): the leader's container was killed"),
-        "{legend}"
-    );
+    assert_eq!(table.matches("  the leader's container was killed").count(), 1, "{table}");
+    assert_eq!(standby.status()["history"][0]["cause"]["kind"], "containerKilled");
+    let series = "quorate_churn_cause_timestamp_seconds{cause=\"killed\",";
+    eventually("the metrics name the cause", || standby.send_request("/metrics").1.contains(series));
 }
 
 #[test]

@@ -17,7 +17,8 @@ fn status_and_history_show_exit_code_after_exec_exits() {
     let history = fixture.run_cli(&["history"]);
     assert!(history.contains("  failed (exit code 3)  "), "{history}");
     let status = fixture.run_cli(&["status"]);
-    assert!(status.contains("\nfailed     on one with exit code 3, at 20"), "{status}");
+    assert!(status.contains("\nfailed     on one, at 20"), "{status}");
+    assert!(status.contains(": the command failed (exit code 3)\n"), "{status}");
     let status: Value = serde_json::from_str(&fixture.run_cli(&["status", "--output=json"])).unwrap();
     assert_eq!(status["lastFailure"]["exitCode"], 3);
 }
@@ -28,7 +29,7 @@ fn status_shows_exit_code_for_set_and_held_lease() {
     for options in ["--election=others", "--on-exit=hold"] {
         let fixture = ExecFixture::new(LONG_TTL);
         let _one = fixture.exec("one", &[options], "exit 4");
-        eventually(options, || fixture.run_cli(&["status"]).contains("with exit code 4"));
+        eventually(options, || fixture.run_cli(&["status"]).contains("exit code 4"));
     }
 }
 

@@ -27,9 +27,9 @@ pub(super) fn table(report: &Report, wall_us: u64, colour_mode: ColourMode) -> S
         write_field("work", state.word(), report.unready_work().map_or(TextStyle::Good, |_| TextStyle::Bad));
     }
     if let Some(failure) = &report.last_failure {
-        let code = failure.exit_code.map_or_else(String::new, |code| format!(" with exit code {code}"));
-        let at = time_and_age(failure.to.map(|to| to.to_string()).as_deref(), wall_us);
-        write_field("failed", &format!("on {}{code}, at {at}", failure.identity), TextStyle::Warn);
+        let why = failure.explanation.as_deref().unwrap_or_default();
+        let at = time_and_age(failure.to.as_deref(), wall_us);
+        write_field("failed", &format!("on {}, at {at}: {why}", failure.identity), TextStyle::Warn);
     }
     if let Some(pause) = &report.pause {
         write_field("paused", &pause.details(), TextStyle::Warn);

@@ -140,7 +140,7 @@ fn page_shows_unready_work() {
 fn page_shows_exit_code_of_failed_command() {
     let voters = Voters::warmed_up(3, TTL);
     let one = Launch::exec("one", voters.urls(), TTL, &[], &["sh", "-c", "sleep 600 & exit 3"]).start();
-    open(&one).wait_for_text("failed (exit code 3, cut off: children)");
+    open(&one).wait_for_text("the command failed (exit code 3); cut off: children");
 }
 
 #[test]

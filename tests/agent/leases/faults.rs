@@ -164,3 +164,31 @@ fn idle_agent_reports_voter_data_loss_once() {
     named.sort_unstable();
     assert_eq!(named, ["a", "b"]);
 }
+
+/// The agent releases the lease only when its promise has run out, but the work stopped with the client.
+#[test]
+#[ignore = "tier 2"]
+fn history_ends_leadership_of_killed_client_at_its_last_keep() {
+    let voters = Voters::warmed_up(3, SHORT_TTL);
+    let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, SHORT_TTL));
+    let mut lease = a.take(&campaign());
+    let waiter = b.waiter(&campaign());
+    let now = || quorate_runtime::rfc3339(quorate_host::clock::now().wall_us);
+    lease.keep(SHORT_TTL);
+    let before = now();
+    thread::sleep(Duration::from_millis(10));
+    assert_eq!(lease.keep(Duration::ZERO).code, 200);
+    thread::sleep(Duration::from_millis(10));
+    let after = now();
+    assert_eq!(waiter.response().code, 200);
+
+    let history = || -> Value {
+        let mut command = super::operators::command(&["history", "--output=json"], &voters);
+        quorate_testkit::process::stdout_of(&mut command).parse().unwrap()
+    };
+    eventually("both are recorded", || history()[0]["ended"] == "lapsed" && history()[1].is_object());
+    let history = history();
+    assert_eq!(history[0]["cause"], json!({"kind": "clientSilent"}));
+    assert!((before.as_str()..=after.as_str()).contains(&history[0]["to"].as_str().unwrap()), "{history}");
+    assert!(history[1]["nobodyLedMs"].as_f64() > Some(2000.0), "{history}");
+}

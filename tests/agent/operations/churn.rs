@@ -24,7 +24,9 @@ fn wait_for_churn_metrics(agent: &Agent, counted: usize, ignored: usize) {
 fn wait_for_churn_column(voters: &Voters, column: &[&str]) {
     eventually(&format!("the history shows {column:?}"), || {
         let table = quorate("history", voters, &[]).out;
-        table.lines().skip(1).filter_map(|row| row.rsplit("  ").next()).eq(column.iter().copied())
+        let cells =
+            table.lines().skip(1).filter_map(|row| row.rsplit_once("  ")?.0.trim_end().rsplit("  ").next());
+        cells.eq(column.iter().copied())
     });
 }
 

@@ -68,8 +68,8 @@ fn history_lists_end_time_and_reason_per_leadership() {
 
     let table = quorate("history", &voters, &["--all"]);
     assert!(table.out.starts_with("ELECTION  TERM") && table.out.lines().count() == 5, "{}", table.out);
-    for reason in ["expired", "shutdown", "resigned", "lapsed", "lost"] {
-        assert_eq!(table.err.contains(&format!("\n{reason}: the ")), table.out.contains(reason), "{table:?}");
+    for cause in ["the leader was shut down", "unknown: the leader recorded no end", "paused the election"] {
+        assert_eq!(table.out.matches(cause).count(), 1, "{table:?}");
     }
 
     assert_eq!(c.terminate().0, Some(0));

@@ -60,3 +60,37 @@ fn mixed_versions_switch_over_and_show_same_history() {
         });
     }
 }
+
+#[test]
+#[ignore = "tier 2"]
+fn mixed_versions_read_each_others_failures() {
+    let Some(old) = Program::Last.built() else { return };
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let options = ["--health-cmd=exit 7", "--health-interval=100ms", "--health-start-period=0"];
+    let launch = |identity| Launch::exec(identity, voters.urls(), LONG_TTL, &options, &["sleep", "600"]);
+    let earlier = launch("old").with_program(old).start();
+    let later = launch("new").start();
+
+    let failure_of = |history: &Value, identity: &str| {
+        let mut all = history.as_array().into_iter().flatten();
+        all.find(|led| led["identity"] == identity && led["ended"] == "failed").cloned()
+    };
+    for agent in [&earlier, &later] {
+        eventually("it shows both failures", || {
+            let status = agent.status();
+            ["old", "new"].iter().all(|identity| failure_of(&status["history"], identity).is_some())
+        });
+    }
+
+    let history = later.status()["history"].take();
+    let [of_old, of_new] = ["old", "new"].map(|identity| failure_of(&history, identity).unwrap());
+    assert_eq!(of_old["cause"], serde_json::json!({"kind": "work", "failure": {"kind": "healthCheck"}}));
+    assert_eq!(of_old["failure"], "the health check failed");
+    assert_eq!(of_new["failure"], "the health check failed with exit code 7");
+
+    let mut line = Command::new(old);
+    line.env_clear().env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
+    line.args(quorate(&["history", "--election=orders", "--output=json"], voters.urls()).get_args());
+    let read_by_old = failure_of(&stdout_of(&mut line).parse().unwrap(), "new").unwrap();
+    assert_eq!((&read_by_old["term"], &read_by_old["to"]), (&of_new["term"], &of_new["to"]));
+}

@@ -63,7 +63,7 @@ macro_rules! endings {
                 }
             }
 
-            /// What the word means, for operators.
+            /// What operators are told if nothing more is known about the cause.
             #[must_use]
             pub fn explanation(&self) -> Option<&'static str> {
                 match self {
@@ -76,9 +76,8 @@ macro_rules! endings {
 }
 
 endings! {
-    Shutdown = "shutdown", CleanStop, "the leader's process was stopped, or left the election";
-    Resigned = "resigned", CleanStop,
-        "the leader was asked to hand over, its work had ended, or it could not write its status file";
+    Shutdown = "shutdown", CleanStop, "the leader was shut down, or left the election";
+    Resigned = "resigned", CleanStop, "the leader resigned";
     Pause = "pause", Planned, "`quorate pause` stopped the work";
     Switchover = "switchover", Switchover, "`quorate switchover` chose another leader";
     Failback = "failback", Planned, "a candidate with a higher priority came back, and took over";
@@ -89,10 +88,8 @@ endings! {
     Failed = "failed", Fault, "the command, or its health check, probe, hook or promotion, failed";
     Unready = "unready", Fault, "the work was not ready for too long";
     Expired = "expired", Unrecorded,
-        "the leader recorded no end; usually it crashed or was cut off, and its lease ran out. \
-         The gap after it counts from its last renewal";
-    Lapsed = "lapsed", Fault,
-        "the leader stopped its work, because it or its client did not renew the lease in time";
+        "unknown: the leader recorded no end, as after a crash or the loss of its host or network";
+    Lapsed = "lapsed", Fault, "unknown: the lease was not renewed in time, and the leader did not record why";
     Lost = "lost", Fault, "the voters refused a renewal: a majority had lost its data, or had another leader";
     ClockDiverged = "clock_diverged", Fault,
         "the leader stopped, because its clocks disagreed, as after a suspend or a clock step";

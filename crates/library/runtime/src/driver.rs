@@ -25,11 +25,13 @@ mod inputs;
 mod leadership;
 mod linger;
 mod lock_queue;
+mod loop_delay;
 mod other_leader;
 mod overload;
 mod pacing;
 mod quorum_log;
 mod release;
+mod renewal_evidence;
 mod reporter;
 mod schedule;
 mod shared_pollers;
@@ -52,8 +54,10 @@ use self::inertness::ReportedInertReasons;
 use self::leadership::Leadership;
 use self::linger::Linger;
 pub(super) use self::lock_queue::LockQueueing;
+use self::loop_delay::{LoopDelay, MIN_STALL};
 use self::quorum_log::QuorumLog;
 use self::release::PendingRelease;
+use self::renewal_evidence::RenewalEvidence;
 use self::reporter::Reporter;
 use self::shared_pollers::PollDuty;
 pub(super) use self::shared_pollers::SharedPollers;
@@ -117,6 +121,8 @@ struct Driver<W> {
     // State for logs, metrics and the status. No decision of the protocol core depends on these fields.
     reporter: Reporter,
     predecessor: Predecessor,
+    loop_delay: LoopDelay,
+    renewal_evidence: RenewalEvidence,
     inertness: ReportedInertReasons,
     waits: WaitReport,
     quorum_log: QuorumLog,
@@ -146,13 +152,14 @@ impl<W: Work> Driver<W> {
 
         let ElectionSettings { candidate_info, timing, drain_timeout, .. } = settings;
         let voter_health = VoterHealth::new(candidate_info, voters.iter().map(|one| one.voter.log()));
+        let now = clock::now().at;
         Ok(Self {
             core,
             follow_ups: FollowUps::default(),
             in_flight: InFlight::new(voters, timing, pauses)?,
             admission_state,
             poll_duty: PollDuty::new(shared_pollers),
-            last_event_at: clock::now().at,
+            last_event_at: now,
             desired: DesiredState::INITIAL,
             verify_rounds,
             shutdown: None,
@@ -163,6 +170,8 @@ impl<W: Work> Driver<W> {
             linger: Linger::default(),
             reporter: Reporter::new(handle, voter_health, metrics_sink, progress, lock_log),
             predecessor: Predecessor::new(Arc::clone(&candidate_info.voters), timing.ttl),
+            loop_delay: LoopDelay::new(now),
+            renewal_evidence: RenewalEvidence::default(),
             inertness: ReportedInertReasons::default(),
             waits: WaitReport::default(),
             quorum_log: QuorumLog::default(),
@@ -211,6 +220,7 @@ impl<W: Work> Driver<W> {
     /// Records that the task is alive, and reports an overrun if the task has slept past the end of its
     /// lease.
     fn begin_step(&mut self, now: Now) {
+        self.record_run(now.at, false);
         self.reporter.handle.record_heartbeat(now.at);
         if let Some(claim) = self.reporter.handle.claim()
             && !claim.holds(now.at)
@@ -222,6 +232,23 @@ impl<W: Work> Driver<W> {
             self.reporter.count(MetricEvent::Overrun);
         }
         self.last_event_at = now.at;
+    }
+
+    /// Reports how late the task runs at `now`, and notes the cause of a renewal that is overdue.
+    fn record_run(&mut self, now: Moment, is_after_timer: bool) {
+        let delay = self.loop_delay.record_run(now);
+        if is_after_timer || delay >= MIN_STALL {
+            self.reporter.count(MetricEvent::LoopDelay(delay));
+        }
+        let timing = &self.core.settings().timing;
+        self.renewal_evidence.record_delay(delay, timing);
+
+        let Some(term) = self.leadership.term() else { return };
+        let handle = &self.reporter.handle;
+        let names = handle.candidate_info().voters.names();
+        if let Some(cause) = self.renewal_evidence.judge_if_overdue(now, timing, names) {
+            handle.for_steering().record_cause(term, cause, None);
+        }
     }
 
     /// Passes one event to the core, and carries out its actions.
@@ -238,6 +265,7 @@ impl<W: Work> Driver<W> {
         while let Some(action) = self.core.poll_action() {
             self.execute_action(now, &action, &mut confirms_sent_to);
         }
+        self.renewal_evidence.record_confirms_sent(confirms_sent_to);
         if !verifies
             && !confirms_sent_to.is_empty()
             && self.core.list().for_leases().is_quorum(confirms_sent_to)

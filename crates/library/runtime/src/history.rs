@@ -1,14 +1,18 @@
 //! An entry of the history, with a typed ending and real times. Both become text only in JSON, and in the
 //! public [`Tenure`]. The steering crate stores the entries at the voters.
 
+pub(crate) mod cause;
+mod explanation;
 mod wall_time;
 
 use std::time::Duration;
 
 use quorate_proto::Term;
 pub use quorate_proto::{Ending, EndingKind};
-use serde::{Deserialize, Serialize};
+use quorate_work_contract::FailureCause;
+use serde::{Deserialize, Serialize, Serializer};
 
+pub use self::cause::{Cause, CauseLabel};
 pub use self::wall_time::WallTime;
 use crate::Tenure;
 
@@ -52,8 +56,13 @@ pub struct HistoryEntry {
     pub expired_term: Option<Term>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
+    /// How the work failed, as Quorate 0.9.0 has stored it.
+    #[serde(rename = "failure", skip_serializing_if = "Option::is_none")]
+    pub failure_message: Option<String>,
+    /// The cause, if it does not follow from the other fields. [`Self::cause`] has it in every case.
+    #[serde(rename = "cause", default, deserialize_with = "cause::deserialize_if_known")]
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub failure: Option<String>,
+    pub recorded_cause: Option<Cause>,
 }
 
 impl HistoryEntry {
@@ -102,6 +111,16 @@ impl HistoryEntry {
         self.ended = Some(Ending::Expired);
     }
 
+    /// Counts the time without a leader from the last sign of life of the `previous` leader's client. This leader
+    /// has measured only the time since the agent's release.
+    pub fn count_gap_from_silent_client(&mut self, previous: &Self) {
+        if let (Some(Cause::ClientSilent), Some(end)) = (&previous.recorded_cause, previous.to)
+            && let Some(gap) = self.from.since(end)
+        {
+            self.nobody_led_ms = Some(gap.div_duration_f64(Duration::from_millis(1)));
+        }
+    }
+
     /// Undoes [`Self::infer_end_from`].
     pub fn clear_inferred_end(&mut self) {
         if self.is_expired() {
@@ -122,29 +141,91 @@ impl HistoryEntry {
         self.cut_off = Some(CONTAINER_KILLED.to_owned());
     }
 
-    /// The entry as the library and `/status` show it.
-    pub(crate) fn into_tenure(self) -> Tenure {
+    /// What caused the end of the leadership; `None` if it has not ended.
+    #[must_use]
+    pub fn cause(&self) -> Option<Cause> {
+        let ending = self.ended.as_ref()?;
+        if let Some(cause) = &self.recorded_cause {
+            return Some(cause.clone());
+        }
+        let failure = self.failure_message.as_deref().and_then(failure_from_message);
+        Some(match ending {
+            Ending::Lapsed if self.was_container_killed() => Cause::ContainerKilled,
+            Ending::Lapsed | Ending::Expired | Ending::Unknown(_) => Cause::Unknown,
+            Ending::Lost => Cause::UNNAMED_VOTERS,
+            Ending::ClockDiverged | Ending::ClockStood => Cause::Clock,
+            Ending::Unready => Cause::Unready,
+            Ending::Pause | Ending::Switchover => Cause::Operator,
+            Ending::Failback | Ending::Balance | Ending::Trial | Ending::Completed => Cause::Planned,
+            Ending::Failed => {
+                let exit = self.exit_code.filter(|&code| code != 0).map(|code| FailureCause::Exit { code });
+                Cause::Work { failure: failure.or(exit).unwrap_or(FailureCause::Other) }
+            }
+            Ending::Shutdown | Ending::Resigned | Ending::Interrupted => match (failure, self.rollout) {
+                (Some(failure), _) => Cause::Work { failure },
+                (None, Some(true)) => Cause::Rollout,
+                _ if *ending == Ending::Resigned && self.exit_code == Some(0) => Cause::Exited,
+                (None, Some(false)) => Cause::Eviction,
+                (None, None) => Cause::Stopped,
+            },
+        })
+    }
+
+    /// The entry as the library, `/status` and the JSON of the commands show it.
+    #[must_use]
+    pub fn to_tenure(&self) -> Tenure {
+        let cause = self.cause();
+        let failure = match &cause {
+            Some(Cause::Work { failure }) if is_worth_recording(*failure) => Some(failure.message()),
+            _ => self.failure_message.clone(),
+        };
         Tenure {
-            election: self.election,
-            identity: self.identity,
-            cluster: self.cluster,
+            election: self.election.clone(),
+            identity: self.identity.clone(),
+            cluster: self.cluster.clone(),
             term: self.term,
             from: self.from.to_string(),
             to: self.to.map(|time| time.to_string()),
             ended_before: self.ended_before.map(|time| time.to_string()),
-            ended: self.ended.map(|ending| ending.word().to_owned()),
-            by: self.by,
+            ended: self.ended.as_ref().map(|ending| ending.word().to_owned()),
+            by: self.by.clone(),
             nobody_led_ms: self.nobody_led_ms,
             exit_code: self.exit_code,
-            cut_off: self.cut_off,
-            revision: self.revision,
-            job: self.job,
+            cut_off: self.cut_off.clone(),
+            revision: self.revision.clone(),
+            job: self.job.clone(),
             rollout: self.rollout,
             after_release: self.after_release,
             expired_term: self.expired_term,
-            address: self.address,
-            failure: self.failure,
+            address: self.address.clone(),
+            failure,
+            cause,
+            explanation: self.explanation(),
         }
+    }
+
+    /// Serializes an entry as its [`Tenure`], for `serialize_with`.
+    ///
+    /// # Errors
+    ///
+    /// If the serializer fails.
+    pub fn serialize_as_tenure<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        self.to_tenure().serialize(to)
+    }
+}
+
+/// Whether a failure says more than the ending and the exit code of its entry.
+pub(crate) fn is_worth_recording(failure: FailureCause) -> bool {
+    !matches!(failure, FailureCause::Exit { .. } | FailureCause::Other)
+}
+
+fn failure_from_message(message: &str) -> Option<FailureCause> {
+    match message {
+        "the postStart hook failed" => Some(FailureCause::PostStartHook),
+        "the startup probe failed" => Some(FailureCause::StartupProbe),
+        "the liveness probe failed" => Some(FailureCause::LivenessProbe),
+        "the health check failed" => Some(FailureCause::HealthCheck { detail: None }),
+        _ => None,
     }
 }
 
@@ -178,7 +259,50 @@ mod tests {
             );
             let entry: HistoryEntry = serde_json::from_str(&stored).unwrap();
             assert_eq!(serde_json::to_string(&entry).unwrap(), stored);
-            assert_eq!(serde_json::to_string(&entry.into_tenure()).unwrap(), stored);
+            let shown = Tenure { cause: None, explanation: None, ..entry.to_tenure() };
+            assert_eq!(serde_json::to_string(&shown).unwrap(), stored);
+        }
+    }
+
+    fn ended(word: &str, fields: &str) -> HistoryEntry {
+        let start = r#""election":"a","identity":"b","term":7,"from":"2026-01-02T03:04:05.000Z""#;
+        serde_json::from_str(&format!(r#"{{{start},"ended":"{word}"{fields}}}"#)).unwrap()
+    }
+
+    #[test]
+    fn cause_of_later_version_leaves_entry_readable() {
+        for cause in [r#"{"kind":"comet","size":3}"#, r#"{"kind":"stall","ms":"long"}"#, "7", "null"] {
+            assert_eq!(ended("lapsed", &format!(r#","cause":{cause}"#)).cause(), Some(Cause::Unknown));
+        }
+        let extended = ended("lapsed", r#","cause":{"kind":"stall","ms":5,"swapping":true}"#);
+        assert_eq!(extended.cause(), Some(Cause::Stall { ms: 5 }));
+        let later = ended("failed", r#","cause":{"kind":"work","failure":{"kind":"comet"}}"#);
+        assert_eq!(later.cause(), Some(Cause::Work { failure: FailureCause::Other }));
+    }
+
+    #[test]
+    fn stored_ends_are_explained() {
+        let voters = r#","cause":{"kind":"voters","silent":["a","b","\u001b"],"failing":["d"]}"#;
+        for (word, fields, expected) in [
+            (
+                "lapsed",
+                voters,
+                r"voters a, b and \u{1b} did not answer in time; voter d answered with errors",
+            ),
+            ("lapsed", r#","cause":{"kind":"stall","ms":6789}"#, "stalled for at least 6.7 s"),
+            ("lapsed", r#","cutOff":"container killed""#, "the leader's container was killed"),
+            ("lapsed", "", "unknown: the lease was not renewed in time"),
+            ("lost", "", "too few voters renewed the lease"),
+            ("failed", r#","exitCode":137"#, "the command failed (exit code 137, as after SIGKILL)"),
+            ("failed", r#","exitCode":1,"failure":"the startup probe failed""#, "the startup probe failed"),
+            ("shutdown", r#","rollout":false"#, "the pod was evicted"),
+            ("shutdown", r#","rollout":true"#, "a rollout replaced the pod"),
+            ("resigned", r#","rollout":false,"exitCode":0"#, "exited without an error"),
+            ("switchover", r#","by":"ann""#, "ann asked for a switchover"),
+            ("comet", "", "unknown to this version"),
+        ] {
+            let explanation = ended(word, fields).explanation().unwrap();
+            assert!(explanation.contains(expected), "{word}{fields}: {explanation}");
         }
     }
 

@@ -14,6 +14,7 @@ use std::time::Duration;
 use quorate_proto::{Moment, Now, Term, VoterList, whole_ms};
 use quorate_work_contract::{Claim, WorkState, WorkStatus};
 
+pub(crate) use self::steering::NotedCause;
 pub use self::steering::{CountedChange, EndedTerm, OtherClusterCandidates, SteeringState};
 use crate::candidate_info::CandidateInfo;
 use crate::events::{Leader, rfc3339};
@@ -379,7 +380,7 @@ impl ElectionView {
             voter_change: crate::voter_change(&info.voters),
             last_transitions: self.observations().transitions(),
             pause: steering.pause.clone(),
-            history: steering.history.iter().cloned().map(HistoryEntry::into_tenure).collect(),
+            history: steering.history.iter().map(HistoryEntry::to_tenure).collect(),
         }
     }
 

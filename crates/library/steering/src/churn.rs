@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorate_proto::Term;
-use quorate_runtime::{Ending, EndingKind, HistoryEntry, WallTime};
+use quorate_runtime::{Cause, CauseLabel, Ending, EndingKind, HistoryEntry, WallTime};
 
 pub use self::pods::revision_in_pod_name;
 
@@ -34,13 +34,22 @@ pub struct Change {
     pub term: Term,
     /// When the term ended, as the time since 1970.
     pub at: Duration,
-    /// Why the term ended.
-    pub cause: Cause,
+    /// Whether the change counts as churn, and by which rule.
+    pub kind: ChangeKind,
+    /// What caused the change, for the metrics.
+    pub cause: CauseLabel,
 }
 
-/// Why the leader changed.
+impl Change {
+    /// The expiry of a term that has no entry, so that nobody knows the cause.
+    pub(crate) fn unrecorded(term: Term, at: Duration) -> Self {
+        Self { term, at, kind: ChangeKind::Fault, cause: CauseLabel::Unknown }
+    }
+}
+
+/// The kinds of change that the rules for churn tell apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cause {
+pub enum ChangeKind {
     /// A crash, a lost lease, or failed or unready work.
     Fault,
     /// An operator chose another leader.
@@ -59,7 +68,7 @@ pub enum Cause {
     Planned,
 }
 
-impl Cause {
+impl ChangeKind {
     /// Whether such a change counts as churn.
     #[must_use]
     pub fn is_churn(self) -> bool {
@@ -75,11 +84,11 @@ pub fn classify(history: &[HistoryEntry]) -> Vec<Change> {
         let previous = history[..index].last().map(|previous| previous.term);
         let unrecorded = tenure.expired_term.filter(|&term| previous < Some(term) && term < tenure.term);
         if let Some(term) = unrecorded {
-            changes.push((tenure, Change { term, at: tenure.from.since_1970(), cause: Cause::Fault }));
+            changes.push((tenure, Change::unrecorded(term, tenure.from.since_1970())));
         }
         if let Some(at) = end_time(tenure) {
-            let cause = cause(tenure, history.get(index + 1));
-            changes.push((tenure, Change { term: tenure.term, at, cause }));
+            let kind = kind(tenure, history.get(index + 1));
+            changes.push((tenure, Change { term: tenure.term, at, kind, cause: cause_label(tenure, kind) }));
         }
     }
     mark_restart_loops(&mut changes);
@@ -89,7 +98,7 @@ pub fn classify(history: &[HistoryEntry]) -> Vec<Change> {
 /// Marks the clean stops on hosts that are too frequent for one identity, or for the election.
 fn mark_restart_loops(changes: &mut [(&HistoryEntry, Change)]) {
     let mut stops: Vec<_> =
-        changes.iter().copied().filter(|(_, change)| change.cause == Cause::Restart).collect();
+        changes.iter().copied().filter(|(_, change)| change.kind == ChangeKind::Restart).collect();
     let identities = |run: &[(&HistoryEntry, Change)]| {
         run.iter().map(|(tenure, _)| &tenure.identity).collect::<BTreeSet<_>>().len()
     };
@@ -109,24 +118,40 @@ fn mark_restart_loops(changes: &mut [(&HistoryEntry, Change)]) {
     stops.sort_by_key(|(_, change)| change.at);
     stops.windows(LOOP_STOPS).filter(|run| identities(run) > USUAL_HOSTS).for_each(add_if_within_window);
 
-    for (_, change) in changes.iter_mut().filter(|(_, change)| looping_terms.contains(&change.term)) {
-        change.cause = Cause::RestartLoop;
+    for (tenure, change) in changes.iter_mut().filter(|(_, change)| looping_terms.contains(&change.term)) {
+        change.kind = ChangeKind::RestartLoop;
+        change.cause = cause_label(tenure, change.kind);
     }
 }
 
-fn cause(tenure: &HistoryEntry, next: Option<&HistoryEntry>) -> Cause {
+fn kind(tenure: &HistoryEntry, next: Option<&HistoryEntry>) -> ChangeKind {
     let clean_stop = match (&tenure.revision, tenure.rollout) {
-        (_, Some(true)) => Cause::Rollout,
-        (_, Some(false)) => Cause::Disruption,
-        (Some(_), None) => Cause::Undecided,
-        (None, None) => Cause::Restart,
+        (_, Some(true)) => ChangeKind::Rollout,
+        (_, Some(false)) => ChangeKind::Disruption,
+        (Some(_), None) => ChangeKind::Undecided,
+        (None, None) => ChangeKind::Restart,
     };
     match tenure.ended.as_ref().map(Ending::kind) {
-        Some(EndingKind::Fault) => Cause::Fault,
-        Some(EndingKind::Unrecorded) if tenure.is_crash_for_churn(next) => Cause::Fault,
+        Some(EndingKind::Fault) => ChangeKind::Fault,
+        Some(EndingKind::Unrecorded) if tenure.is_crash_for_churn(next) => ChangeKind::Fault,
         Some(EndingKind::Unrecorded | EndingKind::CleanStop) => clean_stop,
-        Some(EndingKind::Switchover) => Cause::Switchover,
-        Some(EndingKind::Planned) | None => Cause::Planned,
+        Some(EndingKind::Switchover) => ChangeKind::Switchover,
+        Some(EndingKind::Planned) | None => ChangeKind::Planned,
+    }
+}
+
+fn cause_label(tenure: &HistoryEntry, kind: ChangeKind) -> CauseLabel {
+    match tenure.cause() {
+        Some(Cause::Voters { .. }) => CauseLabel::Voters,
+        Some(Cause::Stall { .. } | Cause::Clock) => CauseLabel::Stall,
+        Some(Cause::Work { .. } | Cause::Unready | Cause::Stuck | Cause::Exited | Cause::StatusFile) => {
+            CauseLabel::Work
+        }
+        Some(Cause::ContainerKilled | Cause::ClientSilent) => CauseLabel::Killed,
+        Some(Cause::Operator) => CauseLabel::Operator,
+        _ if kind == ChangeKind::Disruption => CauseLabel::Eviction,
+        _ if kind == ChangeKind::RestartLoop => CauseLabel::Restarts,
+        _ => CauseLabel::Unknown,
     }
 }
 

@@ -15,9 +15,9 @@ use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
 use quorate_proto::{Moment, Term};
 use quorate_redis::check_election;
 use quorate_runtime::{
-    Absence, CandidateControl, CandidateInfo, ElectionHandle, ElectionProgress, ElectionTask, ElectionView,
-    Ending, FailureCause, MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier, WorkEvent,
-    WorkHandle, WorkState,
+    Absence, CandidateControl, CandidateInfo, Cause, ElectionHandle, ElectionProgress, ElectionTask,
+    ElectionView, Ending, FailureCause, MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier,
+    WorkEvent, WorkHandle, WorkState,
 };
 use tokio::sync::watch;
 
@@ -73,9 +73,10 @@ impl ElectionEntry {
     }
 
     /// Makes the history show `term` as lapsed, although the lease will be released: the program that held it
-    /// is gone.
-    pub fn record_lapse(&self, term: Term) {
+    /// has fallen silent. The leadership ends at `last_keep`, or else with the release.
+    pub fn record_silent_client(&self, term: Term, last_keep: Option<Moment>) {
         self.steering.set_cause(term, Ending::Lapsed, None);
+        self.steering.record_cause(term, Cause::ClientSilent, last_keep);
     }
 
     /// The election's name.

@@ -36,7 +36,7 @@ pub(crate) trait StoredEntry: Sized {
 
 impl StoredEntry for HistoryEntry {
     fn note(&self) -> Note {
-        let shorten: [fn(&mut Self); 5] = [
+        let shorten: [fn(&mut Self); 6] = [
             |tenure| tenure.address = None,
             |tenure| tenure.cluster = None,
             |tenure| tenure.by = None,
@@ -44,6 +44,7 @@ impl StoredEntry for HistoryEntry {
                 tenure.identity =
                     tenure.identity.chars().take(TRUNCATED_IDENTITY_CHARS).chain(['…']).collect();
             },
+            |tenure| tenure.recorded_cause = None,
             |tenure| tenure.revision = None,
         ];
         let text = shorten_to_fit(self, &shorten);
@@ -52,9 +53,10 @@ impl StoredEntry for HistoryEntry {
 
     fn read(note: &Note) -> Option<Self> {
         let mut tenure: Self = serde_json::from_str(&note.text).ok()?;
-        let Self { election, identity, cluster, by, cut_off, revision, job, address, failure, .. } =
-            &mut tenure;
-        let optional = [cluster, by, cut_off, revision, job, address, failure].into_iter().flatten();
+        let Self {
+            election, identity, cluster, by, cut_off, revision, job, address, failure_message, ..
+        } = &mut tenure;
+        let optional = [cluster, by, cut_off, revision, job, address, failure_message].into_iter().flatten();
         for text in [election, identity].into_iter().chain(optional) {
             *text = printable(text);
         }
@@ -86,7 +88,13 @@ pub(crate) fn parse_tenures<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Hi
 /// but not the reverse.
 fn completeness(tenure: &HistoryEntry) -> impl Ord + use<> {
     let has_details = tenure.revision.is_some() || tenure.after_release || tenure.expired_term.is_some();
-    (tenure.to.is_some(), tenure.rollout.map(Reverse), has_details, tenure.address.is_some())
+    (
+        tenure.to.is_some(),
+        tenure.rollout.map(Reverse),
+        has_details,
+        tenure.address.is_some(),
+        tenure.recorded_cause.is_some(),
+    )
 }
 
 /// Whether this history entry records the end of its leadership.
@@ -119,10 +127,11 @@ pub fn format_gap(ms: f64) -> String {
 pub(crate) fn with_inferred_ends(mut all: Vec<HistoryEntry>) -> Vec<HistoryEntry> {
     for index in 1..all.len() {
         let (before, from) = all.split_at_mut(index);
-        if let (Some(before), Some(next)) = (before.last_mut(), from.first())
+        if let (Some(before), Some(next)) = (before.last_mut(), from.first_mut())
             && before.election == next.election
         {
             before.infer_end_from(next);
+            next.count_gap_from_silent_client(before);
         }
     }
     all.sort_by_key(|tenure| (tenure.from, tenure.term));
@@ -191,6 +200,15 @@ mod tests {
     }
 
     #[test]
+    fn copy_with_cause_wins_over_copy_that_last_release_has_rewritten() {
+        let rewritten = tenure("a", 10, Some(11));
+        let original =
+            HistoryEntry { recorded_cause: Some(quorate_runtime::Cause::Operator), ..rewritten.clone() };
+        let responses = [vec![rewritten.note()], vec![original.note()], vec![rewritten.note()]];
+        assert_eq!(merge_history(&responses), [original]);
+    }
+
+    #[test]
     fn max_length_names_fit_note_size_limit() {
         let longest = HistoryEntry {
             election: "\"".repeat(200),
@@ -206,7 +224,10 @@ mod tests {
             expired_term: Some(Term::MAX),
             cut_off: Some("children".to_owned()),
             address: Some("\"".repeat(253)),
-            failure: Some(quorate_runtime::FailureCause::LivenessProbe.message()),
+            recorded_cause: serde_json::from_value(serde_json::json!({
+                "kind": "voters", "silent": vec!["v".repeat(63); quorate_proto::MAX_VOTERS],
+            }))
+            .ok(),
             ..tenure("", 1, Some(11))
         };
         let note = longest.note();

@@ -79,6 +79,7 @@ struct RecentFailures {
     count: usize,
     /// The names of the leaders.
     identities: BTreeSet<String>,
+    #[serde(serialize_with = "HistoryEntry::serialize_as_tenure")]
     last: HistoryEntry,
 }
 

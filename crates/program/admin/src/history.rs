@@ -6,7 +6,7 @@ use futures_util::stream::{self, StreamExt};
 use quorate_config::Config;
 use quorate_proto::Term;
 use quorate_runtime::{HistoryEntry, WallTime};
-use quorate_steering::churn::{Cause, classify};
+use quorate_steering::churn::{ChangeKind, classify};
 use quorate_steering::read_settled_history;
 use serde::Serialize;
 
@@ -25,13 +25,13 @@ pub struct History {
 #[derive(Serialize)]
 pub struct Entry<'a> {
     /// The leadership.
-    #[serde(flatten)]
+    #[serde(flatten, serialize_with = "HistoryEntry::serialize_as_tenure")]
     pub tenure: &'a HistoryEntry,
     /// How many changes count: the end of this leadership, and the crash of a predecessor that has no entry.
     pub churn: u8,
-    /// Why the leadership ended, if it has.
+    /// The kind of change that the end of the leadership was, if it has ended.
     #[serde(skip)]
-    pub cause: Option<Cause>,
+    pub kind: Option<ChangeKind>,
     /// Whether the previous leader crashed, and has no entry.
     #[serde(skip)]
     pub follows_unlisted_crash: bool,
@@ -51,16 +51,16 @@ pub fn entries(tenures: &[HistoryEntry]) -> Vec<Entry<'_>> {
         let mut last_end = None;
         for tenure in history {
             let follows_crash = changes.next_if(|change| change.term < tenure.term).is_some();
-            let cause = changes.next_if(|change| change.term == tenure.term).map(|change| change.cause);
+            let kind = changes.next_if(|change| change.term == tenure.term).map(|change| change.kind);
             let previous_end = std::mem::replace(&mut last_end, tenure.to).filter(|_| !follows_crash);
-            found.insert((&tenure.election, tenure.term), (cause, follows_crash, previous_end));
+            found.insert((&tenure.election, tenure.term), (kind, follows_crash, previous_end));
         }
     }
     let entries = tenures.iter().map(|tenure| {
-        let (cause, follows_unlisted_crash, previous_end) =
+        let (kind, follows_unlisted_crash, previous_end) =
             found.remove(&(&tenure.election, tenure.term)).unwrap_or_default();
-        let churn = u8::from(cause.is_some_and(Cause::is_churn)) + u8::from(follows_unlisted_crash);
-        Entry { tenure, churn, cause, follows_unlisted_crash, previous_end }
+        let churn = u8::from(kind.is_some_and(ChangeKind::is_churn)) + u8::from(follows_unlisted_crash);
+        Entry { tenure, churn, kind, follows_unlisted_crash, previous_end }
     });
     entries.collect()
 }

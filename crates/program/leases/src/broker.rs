@@ -399,7 +399,10 @@ impl Shared {
             if let Some(Some(candidate)) = candidate_guard.as_deref()
                 && lease.stop_reason() == Some(StopReason::Silent)
             {
-                candidate.entry.record_lapse(held.term);
+                // A client that deletes its lease late has worked until then.
+                candidate
+                    .entry
+                    .record_silent_client(held.term, (!lease.is_deleted()).then(|| held.last_keep()));
             }
 
             held.release(leadership).await;

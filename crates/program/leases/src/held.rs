@@ -36,6 +36,8 @@ pub(super) struct HeldLease {
     pub(super) min_hold: MinHold,
     view: LeadershipView,
     lease: Mutex<Lease>,
+    /// When the latest `keep` request arrived, or else when the lease began.
+    last_keep: Mutex<Moment>,
     deleted: Notify,
     /// The sequence number of the latest `keep` request. Also notified whenever the lease's state may have
     /// changed.
@@ -82,6 +84,7 @@ impl HeldLease {
             min_hold,
             view: LeadershipView::of(leadership),
             lease: Mutex::new(lease),
+            last_keep: Mutex::new(clock::now().at),
             deleted: Notify::new(),
             keep_sequence: watch::Sender::new(0),
             released: CancellationToken::new(),
@@ -96,6 +99,7 @@ impl HeldLease {
     /// Like [`Self::promise`], but first waits for an update of the lease, a newer `keep` request, or
     /// `timeout` (at most half the TTL).
     pub(super) async fn keep(&self, received_at: Moment, timeout: Duration) -> Option<Promise> {
+        *self.last_keep.lock().unwrap_or_else(PoisonError::into_inner) = received_at;
         let mut own = 0;
         self.keep_sequence.send_modify(|latest| {
             *latest += 1;
@@ -114,6 +118,11 @@ impl HeldLease {
             let _ = tokio::time::timeout(timeout.min(self.ttl / 2), update).await;
         }
         self.promise(received_at)
+    }
+
+    /// The client's last sign of life.
+    pub(super) fn last_keep(&self) -> Moment {
+        *self.last_keep.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn delete(&self) {

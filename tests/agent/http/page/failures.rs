@@ -89,7 +89,7 @@ fn page_names_a_failed_health_check() {
 fn page_names_the_signal_that_killed_the_command() {
     let voters = Voters::warmed_up(3, TTL);
     let leader = Launch::exec("one", voters.urls(), TTL, &[], &["sh", "-c", "kill -KILL $$"]).start();
-    assert_reason(&mut open(&leader), "the command was killed by SIGKILL (exit code 137)", "signal");
+    assert_reason(&mut open(&leader), "the command failed (exit code 137, as after SIGKILL)", "signal");
 }
 
 #[test]

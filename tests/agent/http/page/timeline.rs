@@ -70,11 +70,11 @@ fn timeline_shows_leaderships_gaps_and_reasons() {
     assert_eq!(texts(page, "#marks .churn"), json!(["B", "D", "F", "G"]));
     let legend = json!([
         "B 1 × churn the command failed (exit code 3)",
-        "D 1 × churn the leader crashed or was cut off, and its lease expired",
+        "D 1 × churn unknown: the leader recorded no end, as after a crash or the loss of its host or network",
         "F 1 × churn a leader crashed before it could record its name",
-        "G 1 × churn switchover by ann",
-        "A 1 × no churn paused by ann",
-        "C 1 × no churn the leader stopped cleanly, or resigned",
+        "G 1 × churn ann asked for a switchover",
+        "A 1 × no churn ann paused the election",
+        "C 1 × no churn the leader was shut down, or left the election",
         "E 1 × no churn a rollout replaced the pod",
     ]);
     assert_eq!(
@@ -134,7 +134,7 @@ fn timeline_gives_each_namesake_a_lane() {
     eventually("the standby has an empty lane", || each(page, LANES, NAME_AND_BARS) == lanes(0));
 
     first.terminate();
-    page.wait_for_text("the leader stopped cleanly");
+    page.wait_for_text("the leader was shut down");
     eventually("the successor has a bar", || each(page, LANES, NAME_AND_BARS) == lanes(1));
     assert_legible(page, "namesakes");
 }
@@ -207,5 +207,5 @@ fn agent_has_a_timeline_for_a_campaign() {
     page.wait_for_text("Every election has a leader");
     assert!(!page.text().contains("cannot vote"), "the overview blames healthy voters");
     open_election(&mut page, &agent, "orders");
-    page.wait_for_text("the leader stopped cleanly, or resigned");
+    page.wait_for_text("the leader resigned");
 }

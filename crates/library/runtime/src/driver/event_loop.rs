@@ -22,7 +22,6 @@ use super::schedule::NextWait;
 use super::{Driver, TaskInputs};
 use crate::inbox::InboxReader;
 use crate::interfaces::Work;
-use crate::metrics_sink::MetricEvent;
 use crate::wake_filter::WakeFilter;
 use crate::{Dependencies, ElectionError, ElectionSettings};
 
@@ -87,6 +86,8 @@ pub(crate) async fn run<W: Work>(mut event_loop: Box<EventLoop<W>>) -> Result<()
     let mut before_confirm = None;
     while let Some(next) = driver.next_wait(before_confirm.take()) {
         let NextWait { from, until, should_spin } = next;
+        driver.record_run(from, false);
+        driver.loop_delay.record_wait(until);
         let accepts_notifications = driver.admission_state.accepts_notifications();
         let accepts_shutdown = driver.shutdown.is_none() && driver.admission_state.accepts_shutdown();
         let spin_permit = should_spin.then(SpinPermit::new).flatten();
@@ -122,9 +123,7 @@ pub(crate) async fn run<W: Work>(mut event_loop: Box<EventLoop<W>>) -> Result<()
         }
 
         let now = clock::now();
-        if matches!(woken, WakeReason::Timer) {
-            driver.reporter.count(MetricEvent::LoopDelay(now.at.observer_elapsed(until.latest(from))));
-        }
+        driver.record_run(now.at, matches!(woken, WakeReason::Timer));
         before_confirm = woken.is_confirm().then_some(next);
         driver.handle_or_postpone(now, woken);
     }

@@ -278,8 +278,9 @@ impl<W: Work> Driver<W> {
 
     /// Reports a passed soft deadline without running the core, which would renew ahead of other leaders.
     /// Returns the current time.
-    fn report_passed_deadline(&self) -> Now {
+    fn report_passed_deadline(&mut self) -> Now {
         let now = clock::now();
+        self.record_run(now.at, false);
         self.reporter.handle.record_heartbeat(now.at);
         self.reporter.handle.report_jeopardy(now);
         now

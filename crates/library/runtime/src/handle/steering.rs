@@ -4,15 +4,15 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use quorate_host::clock;
-use quorate_proto::Term;
+use quorate_proto::{Moment, Term};
 use quorate_work_contract::{WorkEvent, WorkResults};
 
 use super::ElectionHandle;
 use super::state::latch_work_tried;
 use crate::events::ElectionEvent;
-use crate::history::{Ending, HistoryEntry};
+use crate::history::{Cause, Ending, HistoryEntry};
 use crate::status::Pause;
-use crate::view::{CountedChange, OtherClusterCandidates};
+use crate::view::{CountedChange, NotedCause, OtherClusterCandidates};
 
 /// Publishes an election's pause, history and handover reasons. Cannot begin, extend or end a leadership.
 #[derive(Clone)]
@@ -77,6 +77,13 @@ impl SteeringHandle {
                 view.steering.cause = Some((term, cause, by));
             }
         });
+    }
+
+    /// Notes what is about to end `term`, for the history. `last_alive` is the work's last sign of life, if the
+    /// lease outlasts the work.
+    pub fn record_cause(&self, term: Term, cause: Cause, last_alive: Option<Moment>) {
+        let noted = Box::new(NotedCause { term, cause, last_alive });
+        self.shared.update(|view| view.steering.noted_cause = Some(noted));
     }
 
     /// Returns and resets the results of the work since the last call.

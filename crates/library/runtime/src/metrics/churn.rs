@@ -1,7 +1,8 @@
 //! The times of the latest changes of leader, of which the churn alert counts those in its window.
 //!
 //! All candidates export the same times, so a change shows even if its leader was never scraped. A series
-//! exists only while it has a change to show, except for rank 1 of the whole set.
+//! exists only while it has a change to show, except for rank 1 of the whole set. Each counted change has a
+//! second series with its cause, because candidates that disagree about a cause must still count the change once.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -32,8 +33,8 @@ pub(super) fn update_gauges(
     let since = Duration::from_micros(now.wall_us).saturating_sub(MAX_AGE);
     let is_single = matches!(elections, [only] if only.candidate_info().election == name);
 
-    let mut counted = vec![Duration::ZERO];
-    let mut ignored = vec![Duration::ZERO];
+    let mut counted = Vec::new();
+    let mut ignored = Vec::new();
     let mut shard_changes = Vec::new();
     let mut latest_term = 0;
     for handle in elections {
@@ -48,41 +49,47 @@ pub(super) fn update_gauges(
             latest_term = churn.first().map_or(0, |change| change.term);
         } else if is_named {
             let shard = handle.candidate_info().election.as_str();
-            shard_changes.extend(churn.iter().zip(1_usize..).map(|(change, rank)| (shard, rank, change.at)));
+            shard_changes.extend(churn.iter().zip(1_usize..).map(|(change, rank)| (shard, rank, *change)));
         }
     }
 
     #[expect(clippy::cast_precision_loss, reason = "terms are below 2^53")]
     families.churn_term.get_metric_with_label_values(&[name])?.set(latest_term as f64);
 
-    shard_changes.sort_by_key(|&(.., at)| Reverse(at));
+    shard_changes.sort_by_key(|(.., change)| Reverse(change.at));
     shard_changes.truncate(MAX_SHARD_SERIES);
     families.churn.reset();
-    for (shard, rank, at) in
-        counted.into_iter().zip(1..).map(|(at, rank)| ("", rank, at)).chain(shard_changes)
+    families.churn_cause.reset();
+    families.churn.get_metric_with_label_values(&["1", name, ""])?.set(0.0);
+    for (shard, rank, change) in
+        counted.into_iter().zip(1..).map(|(change, rank)| ("", rank, change)).chain(shard_changes)
     {
+        let rank = rank.to_string();
+        let at = change.at.as_secs_f64();
+        families.churn.get_metric_with_label_values(&[rank.as_str(), name, shard])?.set(at);
         families
-            .churn
-            .get_metric_with_label_values(&[rank.to_string().as_str(), name, shard])?
-            .set(at.as_secs_f64());
+            .churn_cause
+            .get_metric_with_label_values(&[change.cause.word(), &rank, name, shard])?
+            .set(at);
     }
 
     families.ignored_change.reset();
-    for (at, rank) in ignored.into_iter().zip(1..=MAX_IGNORED_LEADER_CHANGES) {
+    families.ignored_change.get_metric_with_label_values(&[name, "1"])?.set(0.0);
+    for (change, rank) in ignored.into_iter().zip(1..=MAX_IGNORED_LEADER_CHANGES) {
         families
             .ignored_change
             .get_metric_with_label_values(&[name, &rank.to_string()])?
-            .set(at.as_secs_f64());
+            .set(change.at.as_secs_f64());
     }
 
     Ok(())
 }
 
-/// Raises each rank to the time of an election's change of that rank. The number of ranks within a window is
+/// Gives each rank the latest of the elections' changes of that rank. The number of ranks within a window is
 /// then the count of the election that changed most often, and a crash that moves many elections counts once.
-fn keep_latest(ranks: &mut Vec<Duration>, latest_first: &[CountedChange]) {
-    ranks.resize(ranks.len().max(latest_first.len()), Duration::ZERO);
-    for (rank, change) in ranks.iter_mut().zip(latest_first) {
-        *rank = change.at.max(*rank);
+fn keep_latest(ranks: &mut Vec<CountedChange>, latest_first: &[CountedChange]) {
+    for (rank, change) in ranks.iter_mut().zip(latest_first).filter(|(rank, change)| rank.at < change.at) {
+        *rank = *change;
     }
+    ranks.extend(latest_first.iter().skip(ranks.len()));
 }

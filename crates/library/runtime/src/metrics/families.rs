@@ -87,7 +87,8 @@ families! {
     revision_failed: GaugeVec = gauge("revision_failed", "1 while this candidate's revision has failed a trial and no new trial is running, else 0", &[]);
     recent_failure: GaugeVec = gauge("recent_failure_timestamp_seconds", "End times of the latest leaderships of a single election whose work failed, from the voters' history (rank 1 is the newest); else 0", &["rank"]);
     unplanned_change: GaugeVec = gauge("unplanned_change_timestamp_seconds", "End times of the latest leaderships that ended by a crash, a lost lease, or failed or unready work, from the voters' history (rank 1 is the newest); else 0", &["rank"]);
-    churn: GaugeVec = ranked_gauge("churn_timestamp_seconds", "Times of the latest leader changes that count as churn; rank 1 is the newest, and is 0 if there is none");
+    churn: GaugeVec = ranked_gauge("churn_timestamp_seconds", "Times of the latest leader changes that count as churn; rank 1 is the newest, and is 0 if there is none", &[]);
+    churn_cause: GaugeVec = ranked_gauge("churn_cause_timestamp_seconds", "The times of quorate_churn_timestamp_seconds, each with the cause of its change; no series without a change", &["cause"]);
     churn_term: GaugeVec = gauge("churn_term", "The term whose end was the latest change of a single election that counts as churn; else 0", &[]);
     ignored_change: GaugeVec = gauge("ignored_change_timestamp_seconds", "Times of the latest leader changes that do not count as churn; rank 1 is the newest, and is 0 if there is none", &["rank"]);
     worker_failures: IntCounterVec = counter("worker_failures_total", "Times that the command of exec ended by itself with an error", &[]);
@@ -100,7 +101,7 @@ families! {
     last_epoch_reset: GaugeVec = gauge("last_epoch_reset_timestamp_seconds", "When quorate_epoch_resets_total last grew; else 0", &["kind"]);
     last_recovery: GaugeVec = gauge("last_recovery_timestamp_seconds", "When quorate_recoveries_total last grew; else 0", &[]);
     last_clock_trip: GaugeVec = gauge("last_clock_trip_timestamp_seconds", "When quorate_clock_trips_total last grew; else 0", &["kind"]);
-    loop_delay: HistogramVec = histogram("loop_delay_seconds", "How late the election's task woke up", &[], DELAY_BUCKETS);
+    loop_delay: HistogramVec = histogram("loop_delay_seconds", "How late the election's task ran: after each timer, and after any stall of 1 ms or more", &[], DELAY_BUCKETS);
     publisher_writes: IntCounterVec = counter("gate_writes_total", "Write requests to the Kubernetes API server that publish the leader", &["gate"]);
     publisher_failures: IntCounterVec = counter("gate_failures_total", "Failed requests to the Kubernetes API server for publishing the leader, by kind", &["gate", "kind"]);
     publisher_failing: GaugeVec = gauge("gate_failing", "1 while the Kubernetes object that publishes the leader differs from its desired state, else 0", &["gate"]);
@@ -114,8 +115,8 @@ fn gauge(name: &str, help: &str, labels: &[&str]) -> MetricResult<GaugeVec> {
 
 /// The prometheus crate identifies a series by its concatenated label values. So the election stands between
 /// rank and shard, or `shard-1` with rank 11 would be the same series as `shard-11` with rank 1.
-fn ranked_gauge(name: &str, help: &str) -> MetricResult<GaugeVec> {
-    GaugeVec::new(Opts::new(prefixed_name(name), help), &["rank", "election", "shard"])
+fn ranked_gauge(name: &str, help: &str, labels: &[&str]) -> MetricResult<GaugeVec> {
+    GaugeVec::new(Opts::new(prefixed_name(name), help), &[labels, &["rank", "election", "shard"]].concat())
 }
 
 fn counter(name: &str, help: &str, labels: &[&str]) -> MetricResult<IntCounterVec> {

@@ -59,6 +59,10 @@ fn docs_row(family: &MetricFamily) -> String {
 fn docs_page() -> String {
     let (metrics, elections) = single_election();
     metrics.render(&elections).unwrap();
+    // A cause has a series only with a change.
+    for cause in crate::CauseLabel::ALL {
+        metrics.families.churn_cause.with_label_values(&[cause.word(), "1", "orders", ""]).set(1.0);
+    }
     let families = metrics.registry.gather();
     let mut rows: BTreeMap<&str, String> =
         families.iter().map(|family| (family.name(), docs_row(family))).collect();
@@ -272,12 +276,13 @@ fn first_scrape_has_timestamps_of_rare_events() {
 }
 
 /// The series of churn, for a set whose elections had counted changes so many hours ago.
-fn churn_series(max_elections_with_own_series: usize, hours_ago: &[&[u64]]) -> Vec<String> {
+fn churn_series(family: &str, max_elections_with_own_series: usize, hours_ago: &[&[u64]]) -> Vec<String> {
     let now = Duration::from_micros(clock::now().wall_us);
     let change = |&hours: &u64| crate::CountedChange {
         at: now.saturating_sub(Duration::from_hours(hours)),
         term: 7,
         is_churn: true,
+        cause: if hours > 1 { crate::CauseLabel::Stall } else { crate::CauseLabel::Work },
     };
     let election = |(number, hours): (usize, &&[u64])| {
         let handle = handle(&number.to_string());
@@ -289,17 +294,24 @@ fn churn_series(max_elections_with_own_series: usize, hours_ago: &[&[u64]]) -> V
         .unwrap()
         .render(&elections)
         .unwrap();
-    let series = text
-        .lines()
-        .filter_map(|line| line.strip_prefix(r#"quorate_churn_timestamp_seconds{election="all","#));
-    series.map(|rest| rest.split('}').next().unwrap().replace('"', "")).collect()
+    let prefix = format!("quorate_{family}_timestamp_seconds{{");
+    let series = text.lines().filter_map(|line| line.strip_prefix(&prefix));
+    series.map(|rest| rest.split('}').next().unwrap().replace('"', "").replace("election=all,", "")).collect()
 }
 
 #[test]
 fn set_exports_last_day_of_churn_overall_and_per_election() {
     let changes: [&[u64]; 3] = [&[1], &[25, 2, 1], &[]];
-    assert_eq!(churn_series(2, &changes), ["rank=1,shard=", "rank=2,shard="]);
+    assert_eq!(churn_series("churn", 2, &changes), ["rank=1,shard=", "rank=2,shard="]);
     let named = ["rank=1,shard=", "rank=1,shard=0", "rank=1,shard=1", "rank=2,shard=", "rank=2,shard=1"];
-    assert_eq!(churn_series(3, &changes), named);
-    assert_eq!(churn_series(100, &[[1; 12].as_slice(); 100]).len(), 12 + 500);
+    assert_eq!(churn_series("churn", 3, &changes), named);
+    assert_eq!(churn_series("churn", 100, &[[1; 12].as_slice(); 100]).len(), 12 + 500);
+}
+
+#[test]
+fn each_exported_change_has_one_series_with_its_cause() {
+    let causes = churn_series("churn_cause", 1, &[&[3], &[25, 2, 1]]);
+    assert_eq!(causes, ["cause=stall,rank=2,shard=", "cause=work,rank=1,shard="]);
+    assert_eq!(churn_series("churn_cause", 1, &[&[25]]), [""; 0]);
+    assert_eq!(churn_series("churn_cause", 100, &[[1; 12].as_slice(); 100]).len(), 12 + 500);
 }

@@ -3,6 +3,8 @@
 use quorate_proto::Term;
 use serde::{Deserialize, Serialize};
 
+use crate::history::cause::{Cause, deserialize_if_known};
+
 /// One leadership in an election's history.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -25,7 +27,7 @@ pub struct Tenure {
     /// renewal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_before: Option<String>,
-    /// Why the leadership ended: `shutdown`, `resigned`, `pause`, `switchover`, `failback`, `balance`,
+    /// How the leadership ended: `shutdown`, `resigned`, `pause`, `switchover`, `failback`, `balance`,
     /// `trial` (of a new revision), or the work was `failed` or `unready`. `lapsed`, `lost`, `clock_diverged`
     /// and `clock_stood` mean the same as in the metrics. `expired` means that no reason was recorded, as
     /// after a crash. A job of `quorate exec` can also end as `completed` or `interrupted`.
@@ -65,4 +67,10 @@ pub struct Tenure {
     /// Which health check, probe or hook of the leader's work failed, as a message for people.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
+    /// What caused the end of the leadership. `None` while it lasts.
+    #[serde(default, deserialize_with = "deserialize_if_known", skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
+    /// The cause as a sentence for people, whose wording may change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub explanation: Option<String>,
 }

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{Moment, Term};
-use quorate_work_contract::{Claim, FailureCause, RunResult, StopDecision};
+use quorate_work_contract::{Claim, RunResult, StopDecision};
 
 use crate::events::rfc3339;
-use crate::history::{Ending, HistoryEntry};
+use crate::history::{Cause, CauseLabel, Ending, HistoryEntry};
 use crate::predecessor::Succession;
 use crate::status::Pause;
 
@@ -37,6 +37,17 @@ pub struct SteeringState {
     pub(crate) ended: Option<EndedTerm>,
     /// The term that is being handed over, the reason, and who requested the handover.
     pub(crate) cause: Option<(Term, Ending, Option<String>)>,
+    /// What would have caused the end of the latest term. Boxed, because most terms have nothing to note.
+    pub(crate) noted_cause: Option<Box<NotedCause>>,
+}
+
+/// A cause that was noticed before its leadership has ended.
+#[derive(Clone)]
+pub(crate) struct NotedCause {
+    pub(crate) term: Term,
+    pub(crate) cause: Cause,
+    /// The work's last sign of life, if the lease has outlasted the work.
+    pub(crate) last_alive: Option<Moment>,
 }
 
 /// A leadership that has ended, with times by the wall clock in microseconds.
@@ -52,8 +63,8 @@ pub struct EndedTerm {
     pub by: Option<String>,
     /// How the leader's command ended.
     pub run: RunResult,
-    /// Why the leader's work failed, if it did.
-    pub failure: Option<FailureCause>,
+    /// See [`HistoryEntry::recorded_cause`].
+    pub cause: Option<Cause>,
 }
 
 /// A change of leader, as the metrics show it.
@@ -65,6 +76,8 @@ pub struct CountedChange {
     pub at: Duration,
     /// Whether the change counts as churn.
     pub is_churn: bool,
+    /// What caused the change.
+    pub cause: CauseLabel,
 }
 
 /// How many candidates are known to run in other clusters.

@@ -31,7 +31,7 @@ fn ended_tenure(identity: &str, from: u64, to: u64, why: &str) -> HistoryEntry {
 fn churn_terms(history: Vec<HistoryEntry>) -> Vec<Term> {
     classify(&with_inferred_ends(history))
         .iter()
-        .filter(|change| change.cause.is_churn())
+        .filter(|change| change.kind.is_churn())
         .map(|change| change.term)
         .collect()
 }
@@ -308,4 +308,30 @@ fn lease_expiry_reported_by_two_successors_counts_as_churn_once() {
         ]),
         [1]
     );
+}
+
+#[test]
+fn counted_changes_have_the_label_of_their_cause() {
+    let labels = |history: Vec<HistoryEntry>| -> Vec<_> {
+        let changes = classify(&with_inferred_ends(history));
+        changes.iter().filter(|change| change.kind.is_churn()).map(|change| change.cause.word()).collect()
+    };
+    let in_pod = |from, why| HistoryEntry { rollout: Some(false), ..ended_tenure("a", from, from + 1, why) };
+    let mut killed = open_tenure("a", 60);
+    killed.end_as_killed_container(killed.from);
+    let history = vec![
+        in_pod(10, "shutdown"),
+        HistoryEntry { recorded_cause: Some(Cause::Operator), ..in_pod(20, "resigned") },
+        HistoryEntry { exit_code: Some(0), ..in_pod(30, "resigned") },
+        ended_tenure("a", 40, 41, "lost"),
+        ended_tenure("a", 50, 51, "clock_stood"),
+        killed,
+        open_tenure("a", 70),
+        HistoryEntry { expired_term: Some(75), ..open_tenure("a", 80) },
+    ];
+    let expected = ["eviction", "operator", "work", "voters", "stall", "killed", "unknown", "unknown"];
+    assert_eq!(labels(history), expected);
+
+    let restarts = [10, 20, 30, 40].map(|from| ended_tenure("a", from, from + 1, "shutdown"));
+    assert_eq!(labels(restarts.into()), ["restarts"; 4]);
 }

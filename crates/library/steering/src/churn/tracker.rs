@@ -10,7 +10,7 @@ use quorate_proto::Term;
 use quorate_runtime::{CountedChange, HistoryEntry};
 
 use super::pods::PodStarts;
-use super::{Cause, Change, classify};
+use super::{Change, ChangeKind, classify};
 use crate::history::with_inferred_ends;
 
 /// How many counted changes are remembered, and so the highest threshold of the alert. As many ignored ones
@@ -33,7 +33,7 @@ pub(crate) struct ChurnTracker {
     /// The findings about rollouts that were handed out to be stored, so that a lost write is not repeated
     /// for ever.
     sent_rollout_findings: Vec<(Term, Option<bool>)>,
-    /// Whether the start of a pod, or the time, may still change a cause.
+    /// Whether the start of a pod, or the time, may still change the kind of a change.
     awaits_pod_starts: bool,
 }
 
@@ -82,7 +82,7 @@ impl ChurnTracker {
         let mut history = merge_missing(stored, if self.is_readable { &[] } else { &missing });
         self.awaits_pod_starts = false;
         for change in classify(&history) {
-            if matches!(change.cause, Cause::Undecided | Cause::Rollout)
+            if matches!(change.kind, ChangeKind::Undecided | ChangeKind::Rollout)
                 && let Ok(index) = history.binary_search_by_key(&change.term, |tenure| tenure.term)
             {
                 history[index].rollout = history[index].rollout.or(self.is_rollout(change.term));
@@ -97,7 +97,8 @@ impl ChurnTracker {
                 // The change's own entry, or the beginning of its loop, has left the history.
                 Ok(_) if Some(change.term) < oldest => {}
                 Ok(index)
-                    if (self.changes[index].cause, change.cause) == (Cause::RestartLoop, Cause::Restart) => {}
+                    if (self.changes[index].kind, change.kind)
+                        == (ChangeKind::RestartLoop, ChangeKind::Restart) => {}
                 Ok(index) => self.changes[index] = change,
                 Err(index) => self.changes.insert(index, change),
             }
@@ -108,10 +109,9 @@ impl ChurnTracker {
         }
 
         for is_churn in [true, false] {
-            let mut of_kind = self.changes.iter().rev().filter(|change| change.cause.is_churn() == is_churn);
+            let mut of_kind = self.changes.iter().rev().filter(|change| change.kind.is_churn() == is_churn);
             let forgotten = of_kind.nth(MAX_CHANGES).map(|change| change.term);
-            self.changes
-                .retain(|change| change.cause.is_churn() != is_churn || Some(change.term) > forgotten);
+            self.changes.retain(|change| change.kind.is_churn() != is_churn || Some(change.term) > forgotten);
         }
     }
 
@@ -121,7 +121,8 @@ impl ChurnTracker {
             .map(|change| CountedChange {
                 term: change.term,
                 at: change.at,
-                is_churn: change.cause.is_churn(),
+                is_churn: change.kind.is_churn(),
+                cause: change.cause,
             })
             .collect()
     }
@@ -151,9 +152,9 @@ impl ChurnTracker {
 
     fn is_rollout(&self, term: Term) -> Option<bool> {
         let index = self.changes.binary_search_by_key(&term, |change| change.term).ok()?;
-        match self.changes[index].cause {
-            Cause::Rollout => Some(true),
-            Cause::Disruption => Some(false),
+        match self.changes[index].kind {
+            ChangeKind::Rollout => Some(true),
+            ChangeKind::Disruption => Some(false),
             _ => None,
         }
     }
@@ -169,13 +170,13 @@ impl ChurnTracker {
         self.observed_tenures.iter().filter(is_overdue).cloned().collect()
     }
 
-    /// Counts the expiry that preceded an observed leadership, unless the expired term has another cause
+    /// Counts the expiry that preceded an observed leadership, unless the end of the expired term is known
     /// already.
     fn count_expiry_before(&mut self, seen: &HistoryEntry) {
         if let Some(term) = seen.expired_term
             && let Err(index) = self.changes.binary_search_by_key(&term, |known| known.term)
         {
-            self.changes.insert(index, Change { term, at: seen.from.since_1970(), cause: Cause::Fault });
+            self.changes.insert(index, Change::unrecorded(term, seen.from.since_1970()));
         }
     }
 }

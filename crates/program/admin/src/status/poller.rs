@@ -113,7 +113,7 @@ impl<'a> ElectionPoller<'a> {
             let (candidates, _, failure) =
                 tokio::join!(roster.candidates(), RequestStore(&notes).read(&mut requests), failure);
 
-            first.last_failure = failure.flatten().map(Box::new);
+            first.last_failure = failure.flatten().map(|entry| Box::new(entry.to_tenure()));
             first = with_work_state(first, &candidates);
             first.candidates = candidates.into_iter().map(CandidateReport::from).collect();
             first.absent_revisions = absent_revisions(&first.candidates);

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use quorate_proto::{Term, TrustServers, VoterList, VoterSet, whole_ms};
-use quorate_runtime::{HistoryEntry, Leader, Pause, VoterChangeStatus, WorkState, shared_node, voter_change};
+use quorate_runtime::{Leader, Pause, Tenure, VoterChangeStatus, WorkState, shared_node, voter_change};
 use quorate_steering::RevisionStatus;
 use serde::Serialize;
 
@@ -162,7 +162,7 @@ pub struct Report {
     pub work: Option<WorkState>,
     /// The last leadership whose work has failed, if the failure is recent or nobody has led since.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub last_failure: Option<Box<HistoryEntry>>,
+    pub last_failure: Option<Box<Tenure>>,
     /// The last holder of the lease. Set only if no leader is certain.
     pub last_holder: Option<LeaderReport>,
     /// Each voter, in the order of the configuration.

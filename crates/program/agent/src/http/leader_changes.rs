@@ -4,7 +4,7 @@
 
 use quorate_proto::Term;
 use quorate_runtime::{HistoryEntry, WallTime};
-use quorate_steering::churn::{Cause, Change, classify};
+use quorate_steering::churn::{Change, ChangeKind, classify};
 use serde::Serialize;
 
 /// The end of one leadership.
@@ -13,7 +13,9 @@ pub(super) struct LeaderChange {
     /// The term that ended. The history lacks it if its leader crashed before writing an entry.
     term: Term,
     at: WallTime,
-    cause: &'static str,
+    /// The JSON calls the kind of the change its `cause`.
+    #[serde(rename = "cause")]
+    kind: &'static str,
     churn: bool,
 }
 
@@ -23,24 +25,24 @@ pub(super) fn leader_changes(history: &[HistoryEntry]) -> Vec<LeaderChange> {
     let mut by_term = history.to_vec();
     by_term.sort_by_key(|tenure| tenure.term);
 
-    let describe = |Change { term, at, cause }| LeaderChange {
+    let describe = |Change { term, at, kind, .. }| LeaderChange {
         term,
         at: WallTime::after_1970(at),
-        cause: cause_name(cause),
-        churn: cause.is_churn(),
+        kind: kind_name(kind),
+        churn: kind.is_churn(),
     };
     classify(&by_term).into_iter().map(describe).collect()
 }
 
-fn cause_name(cause: Cause) -> &'static str {
-    match cause {
-        Cause::Fault => "fault",
-        Cause::Switchover => "switchover",
-        Cause::Disruption => "disruption",
-        Cause::RestartLoop => "restartLoop",
-        Cause::Restart => "restart",
-        Cause::Rollout => "rollout",
-        Cause::Undecided => "undecided",
-        Cause::Planned => "planned",
+fn kind_name(kind: ChangeKind) -> &'static str {
+    match kind {
+        ChangeKind::Fault => "fault",
+        ChangeKind::Switchover => "switchover",
+        ChangeKind::Disruption => "disruption",
+        ChangeKind::RestartLoop => "restartLoop",
+        ChangeKind::Restart => "restart",
+        ChangeKind::Rollout => "rollout",
+        ChangeKind::Undecided => "undecided",
+        ChangeKind::Planned => "planned",
     }
 }

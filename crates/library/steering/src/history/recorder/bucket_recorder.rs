@@ -8,8 +8,7 @@ use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 use quorate_redis::{MAX_NOTES, Note, Scope, Selection};
 use quorate_runtime::{
-    ElectionEvent, ElectionEventKind, EventReason, FailureCause, HistoryEntry, RunResult, SteeringHandle,
-    WallTime,
+    ElectionEvent, ElectionEventKind, EventReason, HistoryEntry, RunResult, SteeringHandle, WallTime,
 };
 
 use super::WRITE_DELAY;
@@ -126,18 +125,15 @@ impl BucketRecorder {
                 let end = view
                     .steering
                     .ended_term(term)
-                    .map(|end| (end.to_us, end.why, end.by, end.run, end.failure));
-                let (to_us, why, by, run, failure) =
+                    .map(|end| (end.to_us, end.why, end.by, end.run, end.cause));
+                let (to_us, why, by, run, cause) =
                     end.unwrap_or((wall_us, reason.into(), None, RunResult::default(), None));
                 led.to = Some(WallTime::from_micros(to_us));
                 led.ended = Some(why);
                 led.by = by;
                 led.exit_code = run.exit_code;
                 led.cut_off = run.cut_off.map(|how| how.word().to_owned());
-                // `exit_code` and `ended` already say all that these two causes do.
-                led.failure = failure
-                    .filter(|cause| !matches!(cause, FailureCause::Exit { .. } | FailureCause::Other))
-                    .map(FailureCause::message);
+                led.recorded_cause = cause;
 
                 self.churn_trackers.for_election(&info.election).record_observed(led.clone());
                 self.queue(led);

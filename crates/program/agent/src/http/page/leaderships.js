@@ -4,42 +4,17 @@
 
 const MAX_LEADERSHIPS = 20;
 
-// Why the leader changed, by `cause`. For the other causes, `ended` says more.
-const CAUSES = new Map(Object.entries({
-  rollout: 'a rollout replaced the pod',
-  disruption: 'no rollout: the pod was evicted, deleted or restarted, or it resigned',
-  undecided: 'the pod stopped, and its replacement is not known yet',
-  restart: 'the leader stopped cleanly, or resigned',
-  restartLoop: 'restart loop: too many clean stops, of one candidate or of all together',
-}));
-const ENDS = new Map(Object.entries({
-  expired: 'the leader crashed or was cut off, and its lease expired',
-  lapsed: 'the leader could not renew its lease in time',
-  lost: 'the voters refused to renew the lease',
-  failed: 'the work failed',
-  unready: 'the work was not ready for too long',
-  clock_diverged: "the leader's clocks disagreed",
-  clock_stood: "the leader's clocks stood still",
-  pause: 'paused',
-  failback: 'a candidate with a higher priority took over',
-  balance: 'the election moved to a candidate that led fewer',
-  trial: 'a new revision took over for its trial',
-  completed: 'the job completed',
-}));
-
 const elapsed = (from, to) => {
   const ms = Date.parse(to) - Date.parse(from);
   return ms >= 0 ? ms : null;
 };
 
-const reasonOf = (led, { cause } = {}) => {
-  if (led.isUnlisted) return 'a leader crashed before it could record its name';
-  if (led.cutOff === CONTAINER_KILLED) return "the leader's container was killed, or Quorate in it, for example for lack of memory";
-  // Each trial is requested by another pod, whose name would keep equal reasons apart.
-  const by = led.ended === 'trial' ? null : led.by;
-  const reason = whyEnded({ ...led, by }, ENDS.get(led.ended) ?? led.ended ?? 'no reason was recorded');
-  if (!whyWorkEnded(led)) return CAUSES.get(cause) ?? reason;
-  return cause === 'restartLoop' ? `restart loop: ${reason}` : reason;
+const reasonOf = ({ isUnlisted, explanation, cutOff, cause }, change) => {
+  if (isUnlisted) return 'a leader crashed before it could record its name';
+  if (!explanation) return 'no reason was recorded';
+  const loop = change?.cause === 'restartLoop' ? 'restart loop: ' : '';
+  const cut = cutOff && cause.kind !== 'containerKilled' ? `; cut off: ${cutOff}` : '';
+  return loop + explanation + cut;
 };
 
 const verdictOf = ({ churn, cause }) => {
@@ -109,7 +84,7 @@ const leadershipsOf = (status) => {
       ...led,
       isCurrent: isCurrent && !status.doubt,
       // The `to` of a crashed leader is only its last sign of life.
-      isEndUnknown: (!isCurrent || status.doubt) && (!led.to || led.ended === 'expired' || led.cutOff === CONTAINER_KILLED),
+      isEndUnknown: (!isCurrent || status.doubt) && (!led.to || led.ended === 'expired' || ['containerKilled', 'clientSilent'].includes(led.cause?.kind)),
       ms: ms && Math.max(0, ms - overdueMs),
       change: change && { at: change.at, verdict: verdictOf(change), reason: reasonOf(led, change) },
       gap: gap && { ...gap, parts: partsOf(led, gap, status) },

@@ -27,32 +27,6 @@ const end = (led, { leader, notRenewedMs }) => {
   return led.term === leader?.term && !notRenewedMs ? 'now' : 'unknown';
 };
 
-const CONTAINER_KILLED = 'container killed';
-
-// The signals whose numbers are the same on all platforms.
-const SIGNALS = { 1: 'HUP', 2: 'INT', 3: 'QUIT', 4: 'ILL', 6: 'ABRT', 8: 'FPE', 9: 'KILL', 11: 'SEGV', 13: 'PIPE', 15: 'TERM' };
-
-// What the work did to end a leadership, if the history knows more than that it failed.
-const whyWorkEnded = ({ ended, failure, exitCode }) => {
-  if (ended === 'resigned' && exitCode === 0) return 'the command exited without an error';
-  if (ended !== 'failed') return undefined;
-  if (failure || !exitCode) return failure;
-  // As in a shell, the exit code of a killed command is 128 plus the number of the signal.
-  const signal = exitCode - 128;
-  const name = SIGNALS[signal] ? `SIG${SIGNALS[signal]}` : `signal ${signal}`;
-  return signal >= 1 && signal <= 64 ? `the command was killed by ${name}` : 'the command failed';
-};
-
-const whyEnded = (led, otherwise = led.ended) => {
-  const { ended, by, exitCode, cutOff } = led;
-  const reason = whyWorkEnded(led) ?? otherwise;
-  const result = [
-    exitCode !== undefined && ended !== 'completed' && `exit code ${exitCode}`,
-    cutOff && (cutOff === CONTAINER_KILLED ? cutOff : `cut off: ${cutOff}`),
-  ].filter(Boolean).join(', ');
-  return [reason, by && `by ${by}`, result && `(${result})`].filter(Boolean).join(' ');
-};
-
 const holder = (voter, status) => {
   // A leader still counts the last renewal of a voter that has fallen silent.
   if (!voter.reachable) return 'unknown';
@@ -238,7 +212,7 @@ const showOne = (status) => {
     [whole(led), 'name'],
     time(led.from),
     end(led, status),
-    [whyEnded(led), 'name'],
+    [led.ended ? reasonOf(led) : '', 'name'],
     String(led.term),
   ]));
   fill('changes', [...status.lastTransitions].reverse().map((change) => [
