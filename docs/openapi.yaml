@@ -807,8 +807,9 @@ components:
           type: object
           required: [kind]
           properties:
-            kind: { type: string, examples: [exit, healthCheck, promotion, postStartHook, startupProbe, livenessProbe, notStarted, heldTooLong, other] }
+            kind: { type: string, examples: [exit, healthCheck, promotion, postStartHook, startupProbe, livenessProbe, notStarted, heldTooLong, noHeartbeat, other] }
             code: { type: integer, description: "For `exit`: the command's exit code." }
+            ms: { $ref: "#/components/schemas/Milliseconds", description: "For `noHeartbeat`: the heartbeat timeout." }
             detail:
               description: "For `healthCheck` and `promotion`, if it is known."
               type: object

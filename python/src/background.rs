@@ -3,7 +3,8 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::Error;
+use quorate::{EndReason, Error};
+use tokio::sync::Notify;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -24,6 +25,8 @@ const INERT_RETRY: Duration = Duration::from_millis(200);
 #[derive(Clone)]
 pub struct Background {
     lease: CurrentLease,
+    /// Notified whenever the program asks for its leadership.
+    asked: Arc<Notify>,
     task: Arc<AbortOnDropHandle<()>>,
     ended: CancellationToken,
 }
@@ -43,14 +46,16 @@ impl Background {
         let lease = CurrentLease::default();
         let ended = CancellationToken::new();
         let current = lease.clone();
+        let asked = Arc::new(Notify::new());
+        let asks = Arc::clone(&asked);
         let ends = ended.clone().drop_guard();
         let task = service.runtime.spawn(async move {
             let _ends = ends;
-            if let Err(error) = lead(&candidate, &current, service).await {
+            if let Err(error) = lead(&candidate, &current, &asks, service).await {
                 error!(target: "quorate", %error, "this process does not take part in the election any more");
             }
         });
-        Self { lease, task: Arc::new(AbortOnDropHandle::new(task)), ended }
+        Self { lease, asked, task: Arc::new(AbortOnDropHandle::new(task)), ended }
     }
 
     /// Whether the background task has stopped campaigning.
@@ -60,6 +65,7 @@ impl Background {
 
     /// Returns a new handle to the current leadership, if any.
     pub fn lease(&self) -> Option<Lease> {
+        self.asked.notify_waiters();
         self.lease.get().as_ref().map(Lease::clone_handle)
     }
 
@@ -74,7 +80,12 @@ impl Background {
     }
 }
 
-async fn lead(candidate: &Candidate, current: &CurrentLease, service: &'static Service) -> Result<(), Error> {
+async fn lead(
+    candidate: &Candidate,
+    current: &CurrentLease,
+    asked: &Notify,
+    service: &'static Service,
+) -> Result<(), Error> {
     loop {
         let won = tokio::select! {
             biased;
@@ -94,11 +105,16 @@ async fn lead(candidate: &Candidate, current: &CurrentLease, service: &'static S
         };
 
         *current.get() = Some(Lease::for_election(leadership.clone(), service));
-        leadership.wait().await;
+        let reason = leadership.wait().await;
+        drop(leadership);
         // The program has not reported that its work has stopped, so do not release the lease early.
         let lease = current.get().take();
         if let Some(lease) = lease {
             lease.abandon();
+        }
+        if reason == EndReason::NoHeartbeat {
+            // The program asks before each action, so the next question shows that its work has returned.
+            service.ending.run_until_cancelled(asked.notified()).await;
         }
     }
 }

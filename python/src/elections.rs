@@ -2,14 +2,16 @@
 //!
 //! One task owns the set. The task keeps the leaderships that the program has not taken yet, and releases
 //! such a leadership when its work must stop. So a program that is busy with something else delays no pause
-//! and no handover.
+//! and no handover. A leadership that the program has not taken within its heartbeat timeout stays in the
+//! inbox, so that the election is not won again before the program is back.
 
 use std::collections::BTreeMap;
+use std::iter::from_fn;
 use std::time::Duration;
 
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use quorate::{Assignment, Balance, Error};
+use quorate::{Assignment, Balance, EndReason, Error};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{error, warn};
@@ -166,7 +168,9 @@ async fn take(inbox: watch::Sender<Inbox>) -> Result<Option<Lease>, String> {
     loop {
         let mut taken = None;
         inbox.send_if_modified(|Inbox { leases, end }| {
-            let lease = leases.pop_first().map(|(_, lease)| Ok(Some(lease)));
+            let lease = from_fn(|| leases.pop_first())
+                .find(|(_, lease)| lease.may_work())
+                .map(|(_, lease)| Ok(Some(lease)));
             taken = lease.or_else(|| Some(end.clone()?.map(|()| None)));
             false
         });
@@ -204,11 +208,15 @@ async fn run_set(
             }
             // Dropping a lease from the inbox releases the lease. A lease that the program has already taken
             // reports its end by itself.
-            Ok(Assignment::Stop { election, term, .. }) => inbox.send_modify(|Inbox { leases, .. }| {
-                if leases.get(&election).is_some_and(|lease| lease.term == term) {
-                    leases.remove(&election);
-                }
-            }),
+            Ok(Assignment::Stop { election, term, reason }) => {
+                inbox.send_modify(|Inbox { leases, .. }| {
+                    if reason != EndReason::NoHeartbeat
+                        && leases.get(&election).is_some_and(|lease| lease.term == term)
+                    {
+                        leases.remove(&election);
+                    }
+                })
+            }
             Err(Error::Ended { cause }) => {
                 error!(target: "quorate", %cause, "this process does not take part in the elections any more");
                 break Err(cause);

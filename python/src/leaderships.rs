@@ -29,6 +29,10 @@ impl Leaderships {
         self.0.iter().map(hosting::time_to_stop).min().flatten()
     }
 
+    pub fn heartbeat(&self) {
+        self.0.iter().for_each(Leadership::heartbeat);
+    }
+
     pub fn remaining(&self) -> Duration {
         self.0.iter().map(Leadership::remaining).min().unwrap_or_default()
     }

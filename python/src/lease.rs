@@ -247,6 +247,12 @@ impl Lease {
         self.read_leaderships(Leaderships::remaining).as_secs_f64()
     }
 
+    /// Starts the election's `heartbeat_timeout` anew.
+    fn heartbeat(&self, py: Python<'_>) -> PyResult<()> {
+        self.shared(py)?.read_leaderships(Leaderships::heartbeat);
+        Ok(())
+    }
+
     /// Asks the voters whether the lease is still held. The result is a bool.
     fn verify(&self, py: Python<'_>) -> PyResult<Pending> {
         let leadership = self.shared(py)?.read_leaderships(Clone::clone);
@@ -355,6 +361,7 @@ pub fn reason_name(reason: EndReason) -> &'static str {
         EndReason::Lapsed => "lapsed",
         EndReason::ClockDiverged | EndReason::ClockStood => "suspended",
         EndReason::HeldTooLong => "held-too-long",
+        EndReason::NoHeartbeat => "no-heartbeat",
         _ => "lost",
     }
 }

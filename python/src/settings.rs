@@ -13,6 +13,7 @@ use crate::voters::set_if_given;
 pub struct Settings {
     ttl: u64,
     stop_grace: Option<u64>,
+    heartbeat_timeout: Option<u64>,
     identity: Option<String>,
     address: Option<String>,
     key_prefix: String,
@@ -28,6 +29,7 @@ impl FromPyObject<'_, '_> for Settings {
         Ok(Self {
             ttl: item(&settings, "ttl")?,
             stop_grace: item(&settings, "stop_grace")?,
+            heartbeat_timeout: item(&settings, "heartbeat_timeout")?,
             identity: item(&settings, "identity")?,
             address: item(&settings, "address")?,
             key_prefix: item(&settings, "key_prefix")?,
@@ -45,10 +47,24 @@ impl Settings {
 
     /// Applies these settings to the builder of a candidate in this process.
     pub fn configure(&self, builder: ElectionBuilder) -> ElectionBuilder {
-        let Self { ttl: _, stop_grace, identity, address, key_prefix, priority, failback_after, metrics } =
-            self;
+        let Self {
+            ttl: _,
+            stop_grace,
+            heartbeat_timeout,
+            identity,
+            address,
+            key_prefix,
+            priority,
+            failback_after,
+            metrics,
+        } = self;
         let mut builder = builder.ttl(self.ttl()).key_prefix(key_prefix).priority(*priority);
         builder = set_if_given(builder, stop_grace.map(Duration::from_millis), ElectionBuilder::stop_grace);
+        builder = set_if_given(
+            builder,
+            heartbeat_timeout.map(Duration::from_millis),
+            ElectionBuilder::heartbeat_timeout,
+        );
         builder = set_if_given(builder, identity.as_ref(), ElectionBuilder::identity);
         builder = set_if_given(builder, address.as_ref(), ElectionBuilder::address);
         builder =

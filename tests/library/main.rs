@@ -5,6 +5,7 @@ mod example;
 mod former_voters;
 mod from_env;
 mod giving_up;
+mod heartbeats;
 mod lead;
 mod lock_forms;
 mod lock_queue;

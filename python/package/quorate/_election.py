@@ -13,6 +13,7 @@ from . import _deadlocks, _ending, _green, _native
 from ._lease import AsyncLease, Lease
 from ._observing import Events, Leader
 from ._waiting import LOGGER, Duration, await_result, block_on, optional_milliseconds
+from .errors import StillHeldError
 
 if TYPE_CHECKING:
     from ._native import Pending
@@ -72,6 +73,9 @@ class Election(_native.CandidateBlock):
             returned, native = self._last_lease
             if returned() is None and native.is_unreleased():
                 block_on(native.release())
+            elif native.is_unreleased():
+                # After a heartbeat timeout, the campaign itself would wait for this release.
+                raise StillHeldError(native.term)
         return Lease(block_on(self._native.campaign(limit_ms)), self._request)
 
     def __iter__(self) -> Iterator[Lease]:

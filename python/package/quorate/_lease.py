@@ -34,6 +34,7 @@ _STOP_REASONS = {
     "lost": "a majority of the voters has lost the lease",
     "suspended": "the machine or its clock stood still",
     "held-too-long": "hold_at_most has passed",
+    "no-heartbeat": "the work did not call heartbeat() within heartbeat_timeout",
 }
 
 AWAIT_ACQUIRE_MESSAGE = (
@@ -159,9 +160,32 @@ class _AnyLease:
     def remaining(self) -> float:
         """Return the number of seconds for which no other process can hold the name.
 
-        Use it as the timeout of requests that must not outlast the lease.
+        Use it as the timeout of requests that must not outlast the lease. It never reaches beyond
+        an election's `heartbeat_timeout`.
         """
         return self._native.remaining()
+
+    def heartbeat(self) -> None:
+        """Report that the work makes progress, which starts the election's `heartbeat_timeout` anew.
+
+        Call it from the work itself, between its actions. A separate thread or task would go on
+        calling it while the work hangs. The call sends no request and does not block.
+
+        A heartbeat also counts while the work is stopping. It has no effect once the timeout has
+        passed, without a timeout, or on a lock.
+
+        Raises:
+            ForkedError: The lease belongs to the parent process.
+
+        >>> for leadership in voters.election("outbox", heartbeat_timeout=60):
+        ...     while leadership:
+        ...         print("sent a batch")
+        ...         leadership.heartbeat()
+        ...         break
+        ...     break
+        sent a batch
+        """
+        self._native.heartbeat()
 
     def _begin_block(self) -> None:
         if not self._native.is_in_owner_process():
@@ -233,6 +257,7 @@ class Lease(_AnyLease, _native.LeaseBlock):
             "lost": A majority of the voters lost its data.
             "suspended": The machine was suspended, or its clock stopped.
             "held-too-long": `hold_at_most` has passed.
+            "no-heartbeat": `heartbeat_timeout` has passed.
         """
         reason = block_on(self._native.wait(optional_milliseconds("timeout", timeout)))
         self._warn_of_stop()

@@ -192,6 +192,7 @@ class Voters:
         *,
         ttl: Duration = 10,
         stop_grace: Duration | None = None,
+        heartbeat_timeout: Duration | None = None,
         identity: str | None = None,
         address: str | None = None,
         key_prefix: str = "quorate",
@@ -209,6 +210,12 @@ class Voters:
                 about one TTL later.
             stop_grace: How long the work may take to stop. A leadership becomes false this long
                 before it ends. Defaults to 30% of the TTL.
+            heartbeat_timeout: A limit for work that hangs, of at least 0.1 s. The work must call its
+                leadership's `heartbeat()` within this time of its election and of its last call.
+                Otherwise the leadership becomes false, and is released about a third of the TTL
+                later, even if the work still runs. The history shows it as "failed". This process
+                campaigns again when the work has released that leadership, or, after `start()`,
+                when it next reads `leadership`. By default, work that hangs keeps its lease.
             identity: This candidate's name, as other processes see it. Defaults to the hostname.
             address: An address that other processes see while this candidate leads.
             key_prefix: The prefix of the keys in Redis.
@@ -218,7 +225,9 @@ class Voters:
                 been able to lead for this long.
             metrics: The `Metrics` that report this election.
         """
-        settings = _settings(ttl, stop_grace, identity, address, key_prefix, priority, failback_after, metrics)
+        settings = _settings(
+            ttl, stop_grace, heartbeat_timeout, identity, address, key_prefix, priority, failback_after, metrics
+        )
         text = normalize_name(name)
         return Election(
             self._native.election(text, settings), LeaseRequest(self._scope(key_prefix), (text,), 1, identity)
@@ -233,6 +242,7 @@ class Voters:
         name: str = "several",
         ttl: Duration = 10,
         stop_grace: Duration | None = None,
+        heartbeat_timeout: Duration | None = None,
         identity: str | None = None,
         address: str | None = None,
         key_prefix: str = "quorate",
@@ -257,7 +267,9 @@ class Voters:
         if balance not in ("share", "none"):
             raise SettingError(f'balance = {balance!r} must be "share" or "none"')
         weight = _int_in_range("weight", weight, _native.WEIGHT)
-        settings = _settings(ttl, stop_grace, identity, address, key_prefix, priority, failback_after, metrics)
+        settings = _settings(
+            ttl, stop_grace, heartbeat_timeout, identity, address, key_prefix, priority, failback_after, metrics
+        )
         native = self._native.elections(normalize_names(names), name, weight, balance == "share", settings)
         return Elections(native, LeaseRequest(self._scope(key_prefix), (), 1, identity))
 
@@ -302,6 +314,7 @@ def _lock_settings(
 def _settings(
     ttl: Duration,
     stop_grace: Duration | None,
+    heartbeat_timeout: Duration | None,
     identity: str | None,
     address: str | None,
     key_prefix: str,
@@ -317,6 +330,7 @@ def _settings(
     return {
         "ttl": milliseconds("ttl", ttl),
         "stop_grace": None if stop_grace is None else milliseconds("stop_grace", stop_grace),
+        "heartbeat_timeout": optional_milliseconds("heartbeat_timeout", heartbeat_timeout),
         "identity": identity,
         "address": address,
         "key_prefix": key_prefix,

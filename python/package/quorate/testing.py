@@ -26,8 +26,9 @@ class Voters(_voters.Voters):
     Each object is a separate namespace. The constructor accepts and ignores the arguments of the
     real class. Locks and elections are the real classes, and reject the same names and settings.
 
-    A lease never lapses by itself: call `lose` to simulate that. Names are granted in request
-    order. Priorities, weights and balance have no effect, and metrics have no series.
+    A lease never lapses by itself: call `lose` to simulate that. `hold_at_most` and
+    `heartbeat_timeout` count real time. Names are granted in request order. Priorities, weights
+    and balance have no effect, and metrics have no series.
     """
 
     def __init__(self, servers: object = None, **settings: object) -> None:

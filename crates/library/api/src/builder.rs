@@ -23,6 +23,7 @@ pub(super) use self::configured::AgentSettings;
 pub(super) use self::defaults::Defaults;
 use super::election::Election;
 use super::error::Error;
+use super::leadership::MIN_HEARTBEAT_TIMEOUT;
 use super::lock::LockRequest;
 
 #[cfg(feature = "metrics")]
@@ -62,6 +63,7 @@ pub struct ElectionBuilder {
     ttl: Option<Duration>,
     voter_timeout: Option<Duration>,
     stop_grace: Option<Duration>,
+    pub(super) heartbeat_timeout: Option<Duration>,
     on_epoch_reset: Option<ResetPolicy>,
     priority: Option<u16>,
     failback: Option<Duration>,
@@ -95,6 +97,7 @@ impl ElectionBuilder {
             ttl: None,
             voter_timeout: None,
             stop_grace: None,
+            heartbeat_timeout: None,
             on_epoch_reset: None,
             priority: None,
             failback: None,
@@ -151,6 +154,42 @@ impl ElectionBuilder {
     /// plus a twentieth of the TTL.
     pub fn stop_grace(mut self, grace: Duration) -> Self {
         self.stop_grace = Some(grace);
+        self
+    }
+
+    /// Hands over if the work hangs: the work must call [`Leadership::heartbeat`](crate::Leadership::heartbeat)
+    /// within `timeout` of its election and of its last call. The timeout is at least 100 ms, and should be
+    /// well above the longest action. By default, a leader whose work hangs keeps its lease.
+    ///
+    /// When the timeout passes, [`Leadership::wait`](crate::Leadership::wait) returns
+    /// [`EndReason::NoHeartbeat`](quorate_proto::EndReason::NoHeartbeat). The work then has the
+    /// [stop grace](Self::stop_grace) and a twentieth of the TTL to stop. After that **the lease is released,
+    /// even if the work still runs**, so send the term with each write. The history shows the leadership as
+    /// `failed`, which counts as churn. This candidate campaigns again only when the work has dropped all
+    /// clones of its leadership.
+    ///
+    /// The timeout also applies to work that was told to stop, as for a pause, a switchover or a shutdown. In a
+    /// set, each election has a timeout of its own, and a program asks for no share while one of them hangs.
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # use std::time::Duration;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// let mut election =
+    ///     quorate::Election::builder("orders").heartbeat_timeout(Duration::from_mins(1)).start(&voters)?;
+    /// let leadership = election.campaign().await?;
+    /// while leadership.may_work() {
+    ///     write_one_order(leadership.term()).await;
+    ///     leadership.heartbeat();
+    /// #   break;
+    /// }
+    /// leadership.resign().await;
+    /// # Ok(()) });
+    /// # async fn write_one_order(_: u64) {}
+    /// ```
+    pub fn heartbeat_timeout(mut self, timeout: Duration) -> Self {
+        self.heartbeat_timeout = Some(timeout);
         self
     }
 
@@ -223,7 +262,7 @@ impl ElectionBuilder {
             run.await;
             drop(metrics_guard);
         });
-        Ok(election)
+        Ok(election.with_heartbeat_timeout(self.heartbeat_timeout))
     }
 
     /// Validates the settings, and builds the request from which a lock's candidate is started.
@@ -333,6 +372,12 @@ impl ElectionBuilder {
         if !PRIORITY.contains(&priority) {
             let error = Error::out_of_range("priority", &PRIORITY, "give the preferred candidates 100");
             return Err(error.with_value(&priority.to_string()));
+        }
+
+        if let Some(timeout) = self.heartbeat_timeout.filter(|timeout| *timeout < MIN_HEARTBEAT_TIMEOUT) {
+            let rule = format!("must be at least {MIN_HEARTBEAT_TIMEOUT:?}");
+            let remedy = "choose a time well above the longest action, or leave it out for no limit";
+            return Err(Error::setting("heartbeat_timeout", rule, remedy).with_value(&format!("{timeout:?}")));
         }
 
         let on_epoch_reset = self.on_epoch_reset.unwrap_or_default();

@@ -1,8 +1,9 @@
 //! An election that a program takes part in.
 
 use std::fmt;
+use std::future::pending;
 use std::pin::pin;
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use quorate_host::clock;
@@ -18,7 +19,7 @@ use tracing::warn;
 
 use super::builder::ElectionBuilder;
 use super::error::{Error, NotAcquired};
-use super::leadership::Leadership;
+use super::leadership::{HoldLimit, Leadership};
 use super::leadership_slot::{LeadershipSlot, SlotState};
 use super::observer::Observer;
 use super::overload::attribute_to_overload;
@@ -57,6 +58,7 @@ enum GiveUpPolicy {
 /// ```
 pub struct Election {
     inner: Arc<SharedElection>,
+    heartbeat_timeout: Option<Duration>,
 }
 
 /// The state that an `Election` shares with its leaderships. Dropping this state ends the election's task.
@@ -65,6 +67,8 @@ pub(super) struct SharedElection {
     pub(super) verifier: Verifier,
     pub(super) control: CandidateControl,
     pub(super) slot: LeadershipSlot,
+    /// The limit of the leadership that the program has, if any.
+    pub(super) limit: Mutex<Option<HoldLimit>>,
     /// Why the election's task failed, if it did.
     pub(super) ended: Arc<OnceLock<String>>,
     pub(super) shutdown: CancellationToken,
@@ -89,6 +93,7 @@ impl Election {
             verifier: joined.task.verifier.clone(),
             control: joined.task.control.clone(),
             slot: LeadershipSlot::new(),
+            limit: Mutex::default(),
             ended: Arc::default(),
             shutdown: CancellationToken::new(),
             node: joined.node.clone(),
@@ -106,7 +111,11 @@ impl Election {
             }
         };
 
-        (Self { inner: Arc::new(inner) }, run)
+        (Self { inner: Arc::new(inner), heartbeat_timeout: None }, run)
+    }
+
+    pub(super) fn with_heartbeat_timeout(self, heartbeat_timeout: Option<Duration>) -> Self {
+        Self { heartbeat_timeout, ..self }
     }
 
     /// Describes a candidate. All candidates use the same name `election`: one line of printable text of 1 to
@@ -120,7 +129,9 @@ impl Election {
     ///
     /// Dropping the future ends the campaign, including an attempt under way. Use `tokio::time::timeout` if
     /// the program has something else to do. While too few voters can be reached, the campaign waits;
-    /// [`status`](Self::status) shows which voters fail, and why.
+    /// [`status`](Self::status) shows which voters fail, and why. If a
+    /// [`heartbeat_timeout`](ElectionBuilder::heartbeat_timeout) has released the last lease, the campaign
+    /// begins when the work has dropped all clones of that leadership.
     ///
     /// ```
     /// # use quorate_api as quorate;
@@ -234,6 +245,9 @@ impl Election {
         if let Some(leadership) = outcome {
             return Ok(leadership);
         }
+        if let SlotState::Revoked { term, .. } = self.inner.slot.state() {
+            return Err(Error::StillHeld { term }.into());
+        }
         let refused = self.inner.explain_not_acquired(limit);
         // The process may exit right after the error, so a lock first stores its waiting time at the voters.
         // The election's task limits that step. The timeout here covers a task that is not running.
@@ -246,8 +260,14 @@ impl Election {
     /// Campaigns until the candidate is elected. Returns `None` if the condition `give_up` is met first.
     async fn campaign_for(&mut self, give_up: GiveUpPolicy) -> Result<Option<Leadership>, Error> {
         let inner = &self.inner;
-        if let SlotState::Held { term, .. } = inner.slot.state() {
-            return Err(Error::StillHeld { term });
+        match inner.slot.state() {
+            SlotState::Revoked { .. } if give_up == GiveUpPolicy::Never => {
+                self.hung_work_returned().await;
+            }
+            SlotState::Held { term, .. } | SlotState::Revoked { term, .. } => {
+                return Err(Error::StillHeld { term });
+            }
+            SlotState::Vacant | SlotState::Elected(_) | SlotState::Dropped { .. } => {}
         }
 
         let mut changes = inner.slot.watch();
@@ -257,7 +277,9 @@ impl Election {
         loop {
             if let Some(term) = inner.slot.take() {
                 campaign.won();
-                return Ok(Some(Leadership::new(term, Arc::clone(inner))));
+                let leadership = Leadership::new(term, Arc::clone(inner));
+                leadership.expect_heartbeats(self.heartbeat_timeout);
+                return Ok(Some(leadership));
             }
 
             let ElectionProgress {
@@ -319,16 +341,35 @@ impl Election {
 
     /// Shuts the candidate down, as dropping does, and waits until the voters have recorded the shutdown. The
     /// last leadership is then in the history, and `quorate pause` no longer waits for this candidate. Call
-    /// this before the program exits, after the last [`Leadership`] is resigned or dropped.
+    /// this before the program exits, after the last [`Leadership`] is resigned or dropped. Work that hangs
+    /// delays the call for no longer than its [`heartbeat_timeout`](ElectionBuilder::heartbeat_timeout) keeps
+    /// the lease.
     pub async fn end(self) {
         let mut progress = self.inner.control.progress();
         let departure_written = self.inner.departure_written.clone();
+        let slot = self.inner.slot.clone();
+        let shutdown = self.inner.shutdown.clone();
         drop(self);
-        // The error says that the election's task has ended.
-        let _ = progress.wait_for(|_| false).await;
+        let shut_down_if_revoked = async {
+            // Work that hangs keeps the election's shared state, whose drop would begin the shutdown.
+            slot.wait_for(SlotState::is_revoked).await;
+            shutdown.cancel();
+            pending().await
+        };
+        tokio::select! {
+            biased;
+            // The error says that the election's task has ended.
+            _ = progress.wait_for(|_| false) => {}
+            () = shut_down_if_revoked => {}
+        }
         if let Some(departure_written) = departure_written {
             departure_written.cancelled().await;
         }
+    }
+
+    /// Returns when no work is left whose lease has been revoked.
+    pub(super) async fn hung_work_returned(&self) {
+        self.inner.slot.wait_for(|state| !state.is_revoked()).await;
     }
 
     /// A snapshot of the candidate's view of the election and the voters, for display or serialisation as

@@ -9,6 +9,7 @@ mod worker;
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::time::Duration;
 
 use quorate_host::task;
 use quorate_proto::{EndReason, Term, Timing};
@@ -18,7 +19,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
 use self::stops::StopTimer;
-use self::worker::{AssignmentSender, ElectionWorker, Message};
+use self::worker::{AssignmentSender, ElectionWorker, Message, NameTurns};
 use super::builder::{ElectionBuilder, StartedSet};
 use super::election::Election;
 use super::error::Error;
@@ -289,12 +290,13 @@ impl ElectionsBuilder {
             );
         }
         let names = validate_names(names.into_iter())?;
+        let heartbeat_timeout = each.heartbeat_timeout;
         let StartedSet { set, directory, timing, metrics_guard } =
             each.start_set(voters, &name, names.clone(), (balance == Balance::Share).then_some(weight))?;
         let (sender, assignments) = mpsc::unbounded_channel();
         let (names, changes) = watch::channel(names);
         let task = task::spawn(async move {
-            run_election_set(set, timing, changes, sender).await;
+            run_election_set(set, timing, heartbeat_timeout, changes, sender).await;
             drop(metrics_guard);
         });
         Ok(Elections { names, assignments, stops: StopTimer::new(), directory, task })
@@ -305,25 +307,33 @@ impl ElectionsBuilder {
 async fn run_election_set(
     mut set: ElectionSet,
     timing: Timing,
+    heartbeat_timeout: Option<Duration>,
     mut names: watch::Receiver<BTreeSet<String>>,
     assignments: AssignmentSender,
 ) {
     let mut workers = JoinSet::new();
+    let mut turns = NameTurns::default();
     loop {
         tokio::select! {
             biased;
             () = assignments.closed() => break,
-            Ok(()) = names.changed() => set.set_names(names.borrow_and_update().clone()),
+            Ok(()) = names.changed() => {
+                turns.forget_unused();
+                set.set_names(names.borrow_and_update().clone());
+            }
             Some(ended) = workers.join_next() => if let Err(error) = ended {
                 let ended = Error::Ended { cause: format!("because {error}") };
                 let _ = assignments.send(Message::Other(Err(ended)));
             },
             (joined, removed) = set.next() => {
                 let (election, run) = Election::new(joined, timing.voter_timeout);
+                let election = election.with_heartbeat_timeout(heartbeat_timeout);
                 workers.spawn(task::bind_to_process(run));
                 let assignments = assignments.clone();
                 let cooldown = timing.ttl / RESIGN_COOLDOWN_TTL_DIVISOR;
-                workers.spawn(task::bind_to_process(ElectionWorker { election, removed, assignments, cooldown }.run()));
+                let turn = heartbeat_timeout.map(|_| turns.of(&election.handle().candidate_info().election));
+                let worker = ElectionWorker { election, removed, assignments, cooldown, turn };
+                workers.spawn(task::bind_to_process(worker.run()));
             }
         }
     }

@@ -117,6 +117,7 @@ impl LeadershipView {
     pub fn ending(&self) -> Option<EndReason> {
         match self.inner.slot.state() {
             SlotState::Held { term, ending } if term == self.term => ending,
+            SlotState::Revoked { term, reason } if term == self.term => Some(reason),
             _ => None,
         }
     }

@@ -11,8 +11,9 @@ use futures_util::future::OptionFuture;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_runtime::{Claim, ElectionProgress};
+use tokio_util::task::AbortOnDropHandle;
 
-use self::hold_limit::HoldLimit;
+pub(super) use self::hold_limit::{HoldLimit, MIN_HEARTBEAT_TIMEOUT};
 use super::deadline::wait_until;
 use super::election::SharedElection;
 use super::leadership_slot::SlotState;
@@ -32,6 +33,8 @@ use super::leadership_slot::SlotState;
 /// - Dropping the last clone without `resign`, as a panic or an aborted task does, proves nothing about
 ///   requests that are still on their way. The lease is kept until the last reported validity has passed, at
 ///   most about one TTL, and released then.
+/// - With a [`heartbeat_timeout`](crate::ElectionBuilder::heartbeat_timeout), the lease of work that hangs is
+///   released although clones are left.
 ///
 /// ```
 /// # use quorate_api as quorate;
@@ -70,8 +73,8 @@ struct LeadershipGuard {
     is_resigned: AtomicBool,
     /// The latest end of the validity that [`Leadership::remaining`] has reported.
     promised: Mutex<Option<Moment>>,
-    /// The limit on how long the lease is held. Set only for a lock with `hold_at_most`.
-    limit: OnceLock<HoldLimit>,
+    /// The task that enforces `hold_at_most` or `heartbeat_timeout`.
+    limit_timer: OnceLock<AbortOnDropHandle<()>>,
 }
 
 impl Leadership {
@@ -81,7 +84,7 @@ impl Leadership {
             inner,
             is_resigned: AtomicBool::new(false),
             promised: Mutex::default(),
-            limit: OnceLock::new(),
+            limit_timer: OnceLock::new(),
         };
         Self { guard: Arc::new(hold) }
     }
@@ -117,7 +120,7 @@ impl Leadership {
     /// then.
     #[must_use]
     pub fn holds(&self) -> bool {
-        self.guard.claim().is_some_and(|claim| claim.holds(clock::now().at))
+        self.guard.valid_until().is_some_and(|until| clock::now().at.is_before(until))
     }
 
     /// Whether the work may go on, for work that checks this before each operation: true until
@@ -125,14 +128,12 @@ impl Leadership {
     /// once it is false it stays false.
     #[must_use]
     pub fn may_work(&self) -> bool {
-        let inner = &self.guard.inner;
-        matches!(inner.slot.state(), SlotState::Held { ending: None, .. })
-            && inner.work_deadline(self.guard.term).is_some()
-            && self.guard.limit.get().is_none_or(HoldLimit::allows_work)
+        self.work_deadline().is_some()
     }
 
     /// How long this program certainly leads from now on, renewed or not; zero if it does not lead. Use it to
-    /// limit the timeout of every request that must not outlive the leadership.
+    /// limit the timeout of every request that must not outlive the leadership. It never reaches beyond the
+    /// [`heartbeat_timeout`](crate::ElectionBuilder::heartbeat_timeout).
     ///
     /// ```
     /// # use quorate_api as quorate;
@@ -148,11 +149,11 @@ impl Leadership {
     /// ```
     #[must_use]
     pub fn remaining(&self) -> Duration {
-        let Some(claim) = self.guard.claim() else { return Duration::ZERO };
+        let Some(until) = self.guard.valid_until() else { return Duration::ZERO };
         let mut promised = self.guard.promised.lock().unwrap_or_else(PoisonError::into_inner);
-        *promised = Some(promised.map_or(claim.until, |before| before.latest(claim.until)));
+        *promised = Some(promised.map_or(until, |before| before.latest(until)));
         drop(promised);
-        claim.remaining(clock::now().at)
+        until.observer_elapsed(clock::now().at)
     }
 
     /// Asks the voters: true only if a majority of them confirmed this term after the call. Use this check
@@ -187,7 +188,7 @@ impl Leadership {
     /// If renewals fail, the call returns early enough for the work to stop before anybody else may lead: at
     /// least [`stop_grace`](crate::ElectionBuilder::stop_grace) before [`remaining`](Self::remaining) is
     /// zero. If a majority of voters lost its data, or this host's clocks diverged, the call returns at once,
-    /// with no validity remaining.
+    /// with no validity remaining. The same is true when the heartbeat timeout passes.
     ///
     /// The timer runs in the calling task, so it is on time even if the task that renews is not. May be
     /// called by any number of tasks, and dropping the future changes nothing.
@@ -211,16 +212,9 @@ impl Leadership {
     /// # fn start_server(_: u64) -> Server { Server }
     /// ```
     pub async fn wait(&self) -> EndReason {
-        let reason = tokio::select! {
-            biased;
-            reason = self.guard.inner.wait_for_stop(self.guard.term) => reason,
-            // Also wait for `hold_at_most` here, because the runtime of its own timer may lag behind the
-            // caller's runtime.
-            Some(reason) = self.guard.wait_for_hold_limit() => Some(reason),
-        };
-        // This clone holds the leadership, so there is always a reason, unless `hold_at_most` has released
-        // the lease.
-        reason.or_else(|| self.guard.limit.get()?.reason()).unwrap_or(EndReason::Resigned)
+        let reason = self.guard.inner.wait_for_stop(self.guard.term).await;
+        // This clone holds the leadership, so there is always a reason.
+        reason.unwrap_or(EndReason::Resigned)
     }
 
     /// Resigns: [`wait`](Self::wait) returns everywhere, and when all other clones are gone the lease is
@@ -230,6 +224,9 @@ impl Leadership {
     /// Renewals go on until the last clone is gone, so a part of the work that keeps its clone keeps the
     /// lease. Stop the work, and drop what it holds, before this call or on return of `wait`. If the future
     /// is dropped at an await, leadership is given up all the same once the clones are gone.
+    ///
+    /// If the [`heartbeat_timeout`](crate::ElectionBuilder::heartbeat_timeout) releases the lease, the call
+    /// returns although the work that hangs still has its clone.
     pub async fn resign(self) {
         self.release_lease(ElectionProgress::is_settled).await;
     }
@@ -241,8 +238,9 @@ impl Leadership {
 
     /// Until when the work may go on without a renewal; `None` once it must stop.
     pub(super) fn work_deadline(&self) -> Option<Moment> {
-        let soft = self.guard.claim()?.soft;
-        self.may_work().then_some(soft)
+        let LeadershipGuard { term, inner, .. } = &*self.guard;
+        let is_working = matches!(inner.slot.state(), SlotState::Held { ending: None, .. });
+        if is_working { inner.work_deadline(*term) } else { None }
     }
 
     /// The state of the election, which outlives all clones of this leadership.
@@ -282,10 +280,10 @@ impl fmt::Debug for Leadership {
 }
 
 impl LeadershipGuard {
-    /// The leadership's current deadlines as reported to the program, capped by `hold_at_most`.
-    fn claim(&self) -> Option<Claim> {
-        let claim = *self.inner.claim_of(self.term)?;
-        Some(self.limit.get().map_or(claim, |limit| limit.shorten(claim)))
+    /// The end of the validity that the program is told, capped by the leadership's limit.
+    fn valid_until(&self) -> Option<Moment> {
+        let until = self.inner.claim_of(self.term)?.until;
+        Some(self.inner.check_limit(self.term).map_or(until, |limit| until.earliest(limit.reported_end())))
     }
 }
 
@@ -294,12 +292,13 @@ impl SharedElection {
         self.handle.claim().filter(|claim| claim.term == term)
     }
 
-    /// Until when the work may go on without a renewal. Ends a lapsed leadership: a late renewal does not
-    /// bring it back.
+    /// Until when the work may go on without a renewal or a heartbeat. Ends a lapsed leadership: a late
+    /// renewal does not bring it back.
     pub(super) fn work_deadline(&self, term: Term) -> Option<Moment> {
         let claim = self.claim_of(term)?;
         if claim.is_before_soft_deadline(clock::now().at) {
-            return Some(claim.soft);
+            let Some(limit) = self.check_limit(term) else { return Some(claim.soft) };
+            return (!limit.has_passed).then(|| claim.soft.earliest(limit.soft));
         }
         self.slot.end(term, EndReason::Lapsed);
         self.control.end(term);
@@ -321,13 +320,15 @@ impl SharedElection {
             match *changes.borrow_and_update() {
                 SlotState::Held { term: held, ending: None } if held == term => {}
                 SlotState::Held { term: held, ending } if held == term => return ending,
+                SlotState::Revoked { term: held, reason } if held == term => return Some(reason),
                 SlotState::Held { .. }
+                | SlotState::Revoked { .. }
                 | SlotState::Vacant
                 | SlotState::Elected(_)
                 | SlotState::Dropped { .. } => return None,
             }
-            // If no time is left, `work_deadline` ends the leadership, which wakes `changes`. Renewals only
-            // add time, so waking at the old deadline is early enough. Anything that shortens the time also
+            // If no time is left, `work_deadline` ends the leadership, which wakes `changes`. Renewals and
+            // heartbeats only add time, so waking at the old deadline is early enough. Anything that shortens the time also
             // ends the leadership.
             let deadline = self.work_deadline(term).map(|soft| wait_until(soft, &self.runtime));
             tokio::select! {
@@ -343,7 +344,9 @@ impl Drop for LeadershipGuard {
     fn drop(&mut self) {
         let is_resigned = self.is_resigned.load(Ordering::SeqCst);
         let promised = *self.promised.lock().unwrap_or_else(PoisonError::into_inner);
-        let claimed = self.claim().map(|claim| claim.until);
+        let release = self.inner.remove_limit(self.term).map(HoldLimit::release);
+        let claim = self.inner.claim_of(self.term);
+        let claimed = claim.map(|claim| release.map_or(claim.until, |release| claim.until.earliest(release)));
         let until = promised.into_iter().chain(claimed).reduce(Moment::latest);
         // Call `end` first: after `mark_dropped` another campaign may begin, and a later `end` would stop
         // that campaign.

@@ -3,9 +3,9 @@
 //!
 //! Promise: the election's task releases nothing before the last clone of a [`Leadership`](super::Leadership)
 //! is dropped. Unless the program said that its work has stopped, the task also waits until every validity
-//! that was reported to the program has passed. Only a lock with `hold_at_most` is released while clones
-//! exist, once they all report its end. Each change of state is atomic, so a leadership that is being given
-//! up is never handed out.
+//! that was reported to the program has passed. Only `hold_at_most` and `heartbeat_timeout` release a lease
+//! while clones exist, once they all report its end. Each change of state is atomic, so a leadership that is
+//! being given up is never handed out.
 
 use std::sync::Arc;
 
@@ -27,11 +27,23 @@ pub(super) enum SlotState {
         /// Why the work must stop, or `None` while the work may continue.
         ending: Option<EndReason>,
     },
+    /// The program still has the leadership, but its limit has passed, so the lease is released.
+    Revoked {
+        term: Term,
+        /// Why the work had to stop.
+        reason: EndReason,
+    },
     /// The program has dropped the last clone of the leadership.
     Dropped {
         /// When the leadership's work is certainly over. `None` if the work is known to have stopped.
         until: Option<Moment>,
     },
+}
+
+impl SlotState {
+    pub(super) fn is_revoked(self) -> bool {
+        matches!(self, Self::Revoked { .. })
+    }
 }
 
 /// The state of the candidate's current leadership. Clones of the slot share that state.
@@ -68,7 +80,26 @@ impl LeadershipSlot {
 
     /// Records that the last clone of the leadership is dropped.
     pub(super) fn mark_dropped(&self, until: Option<Moment>) {
-        self.state.send_replace(SlotState::Dropped { until });
+        self.state.send_modify(|state| {
+            *state = if state.is_revoked() { SlotState::Vacant } else { SlotState::Dropped { until } };
+        });
+    }
+
+    /// Lets the election's task release the lease of `revoked`, whose work was told to stop and has not.
+    pub(super) fn revoke(&self, revoked: Term) {
+        self.state.send_if_modified(|state| match *state {
+            SlotState::Held { term, ending: Some(reason) } if term == revoked => {
+                *state = SlotState::Revoked { term, reason };
+                true
+            }
+            _ => false,
+        });
+    }
+
+    /// Returns when the state meets the condition.
+    pub(super) async fn wait_for(&self, condition: fn(SlotState) -> bool) {
+        // Cannot fail: `self` has the sender.
+        let _ = self.watch().wait_for(|state| condition(*state)).await;
     }
 
     /// Records that the work of the term `ended` must stop. Only the first reason is kept.
@@ -82,13 +113,14 @@ impl LeadershipSlot {
         });
     }
 
-    /// Returns when the work of the leadership has stopped.
+    /// Returns when the work of the leadership has stopped, or the lease is revoked.
     async fn stopped(self) {
         let mut changes = self.watch();
         loop {
             let state = *changes.borrow_and_update();
             match state {
                 SlotState::Held { .. } => {}
+                SlotState::Revoked { .. } => return,
                 SlotState::Dropped { until: Some(until) } => wait_until(until, &Handle::current()).await,
                 SlotState::Vacant | SlotState::Elected(_) | SlotState::Dropped { until: None } => break,
             }
@@ -117,7 +149,10 @@ impl Work for LeadershipSlot {
                 *ending = Some(reason);
                 true
             }
-            SlotState::Held { .. } | SlotState::Vacant | SlotState::Dropped { .. } => false,
+            SlotState::Held { .. }
+            | SlotState::Revoked { .. }
+            | SlotState::Vacant
+            | SlotState::Dropped { .. } => false,
         });
         Box::pin(self.clone().stopped())
     }

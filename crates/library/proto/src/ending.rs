@@ -85,7 +85,8 @@ endings! {
     Trial = "trial", Planned, "a new revision took over, to show that it works";
     Completed = "completed", Planned, "the job exited with 0";
     Interrupted = "interrupted", CleanStop, "the job was stopped before it had finished";
-    Failed = "failed", Fault, "the command, or its health check, probe, hook or promotion, failed";
+    Failed = "failed", Fault,
+        "the command, or its health check, probe, hook or promotion, failed, or the work sent no heartbeat";
     Unready = "unready", Fault, "the work was not ready for too long";
     Expired = "expired", Unrecorded,
         "unknown: the leader recorded no end, as after a crash or the loss of its host or network";
@@ -107,6 +108,7 @@ impl From<EndReason> for Ending {
             EndReason::ClockStood => Self::ClockStood,
             // As for a job that `--hold-at-most` stops.
             EndReason::HeldTooLong => Self::Interrupted,
+            EndReason::NoHeartbeat => Self::Failed,
         }
     }
 }

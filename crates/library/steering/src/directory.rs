@@ -347,15 +347,18 @@ impl Directory {
         self.shared.resignations.wait_until_over(entry.name()).await;
     }
 
-    /// Whether this candidate wants no share of the set: it has resigned all elections, is stuck in
-    /// one, could not write its status file, or its worker is not healthy.
+    /// Whether this candidate wants no share of the set: it has resigned all elections, is stuck or
+    /// hangs in one, could not write its status file, or its worker is not healthy.
     #[must_use]
     pub fn declines_share_of_elections(&self) -> bool {
         self.has_resigned_all()
             || self.shared.resignations.has_cause(Absence::StatusFileLapsed)
             || self.shared.is_unhealthy.load(Ordering::Relaxed)
             || WorkHandle::was_any_work_stuck()
-                && self.shared.entries.borrow().values().any(|entry| entry.handle.view().work.is_stuck())
+                && self.shared.entries.borrow().values().any(|entry| {
+                    let work = entry.handle.view().work;
+                    work.is_stuck() || work.is_hanging()
+                })
     }
 }
 

@@ -39,6 +39,11 @@ pub enum FailureCause {
         /// How long the work was given to become ready.
         seconds: u64,
     },
+    /// The work of a library's leader sent no heartbeat within its `heartbeat_timeout`.
+    NoHeartbeat {
+        /// The timeout, in milliseconds.
+        ms: u64,
+    },
     /// Any other cause, including causes that only a later version of Quorate knows.
     #[serde(other)]
     Other,
@@ -83,6 +88,13 @@ impl FailureCause {
             Self::NotStarted => "the command could not be started".to_owned(),
             Self::HeldTooLong => "the command ran for longer than --hold-at-most allows".to_owned(),
             Self::Timeout { seconds } => format!("timeout: not ready after {seconds} s"),
+            Self::NoHeartbeat { ms } => {
+                let seconds = format!("{}.{:03}", ms / 1000, ms % 1000);
+                format!(
+                    "the work sent no heartbeat for {} s",
+                    seconds.trim_end_matches('0').trim_end_matches('.')
+                )
+            }
             Self::Other => "the work failed".to_owned(),
         }
     }

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use quorate_proto::{Moment, Term};
+use quorate_proto::{Moment, Term, whole_ms};
 
 use crate::{Claim, CutOff, FailureCause, JobEnd, RunResult, WorkState};
 
@@ -25,6 +25,10 @@ pub enum WorkEvent {
     /// Sets whether a leadership has ended, but something that publishes it, such as a pod label, was not
     /// withdrawn in time.
     Stuck(bool),
+    /// The work of a library's leader has sent no heartbeat in this term for this long.
+    Hung(Term, Duration),
+    /// The work that hung has returned.
+    Returned,
     /// The work of this term has a new state. [`WorkState::Failed`] is final for the term.
     State(Term, WorkState),
     /// The work of this term has failed. The first cause of a term counts.
@@ -51,10 +55,19 @@ pub struct WorkStatus {
     is_preparing: bool,
     worker_failure: Option<FailureCause>,
     is_stuck: bool,
+    /// The latest term in which the work hung.
+    hang: Option<Hang>,
     cooldown_cause: Option<CooldownCause>,
     /// The state of the supervised command. `None` if the candidate has no command, so that only the lease
     /// counts.
     command: Option<Command>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Hang {
+    term: Term,
+    timeout_ms: u64,
+    has_returned: bool,
 }
 
 /// The state of a supervised command that persists across terms.
@@ -111,6 +124,10 @@ impl WorkStatus {
             (WorkEvent::Preparing(value), _) => self.is_preparing = value,
             (WorkEvent::WorkerFailure(failure), _) => self.worker_failure = failure,
             (WorkEvent::Stuck(value), _) => self.is_stuck = value,
+            (WorkEvent::Hung(term, timeout), _) => {
+                self.hang = Some(Hang { term, timeout_ms: whole_ms(timeout), has_returned: false });
+            }
+            (WorkEvent::Returned, _) => self.hang = self.hang.map(|hang| Hang { has_returned: true, ..hang }),
             (WorkEvent::Cooldown(cause), _) => self.cooldown_cause = Some(cause),
             (WorkEvent::CommandExpected, command) => *command = Some(Command::default()),
             (_, None) => {}
@@ -154,6 +171,18 @@ impl WorkStatus {
     #[must_use]
     pub fn is_stuck(&self) -> bool {
         self.is_stuck
+    }
+
+    /// Whether the work has missed its heartbeat, and has not returned since.
+    #[must_use]
+    pub fn is_hanging(&self) -> bool {
+        self.hang.is_some_and(|hang| !hang.has_returned)
+    }
+
+    /// Whether the work has missed its heartbeat in this term.
+    #[must_use]
+    pub fn has_hung(&self, term: Term) -> bool {
+        self.hang.is_some_and(|hang| hang.term == term)
     }
 
     /// Whether work could begin: it is not stuck, preparing or unhealthy.
@@ -230,6 +259,9 @@ impl WorkStatus {
     /// unhealthy now counts too.
     #[must_use]
     pub fn failure(&self, term: Term) -> Option<FailureCause> {
+        if let Some(hang) = self.hang.filter(|hang| hang.term == term) {
+            return Some(FailureCause::NoHeartbeat { ms: hang.timeout_ms });
+        }
         self.work_in_term(term).map_or(self.worker_failure, |work| work.failure)
     }
 

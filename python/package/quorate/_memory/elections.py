@@ -22,6 +22,8 @@ class Election:
         #: The latest lease that this candidate has won.
         self.lease: Lease | None = None
         self._background: Pending[Lease] | None = None
+        #: Whether the background campaign waits for work that has missed its heartbeat.
+        self._awaits_work = False
 
     def try_acquire(self) -> Lease:
         """Take the lease, or return `NOT_YET` if the name is held. Call this inside `State.change`."""
@@ -29,6 +31,10 @@ class Election:
         if self.key not in self._state.holders:
             ttl, identity, address = self._settings["ttl"], self._settings["identity"], self._settings["address"]
             self.lease = lease = Lease(self._state, [self.key], ttl, identity, address, owner=self)
+            if (timeout := self._settings["heartbeat_timeout"]) is not None:
+                # The work gets as long to stop as with real voters.
+                stop_grace = self._settings["stop_grace"]
+                lease.expect_heartbeats(timeout, (ttl * 3 // 10 if stop_grace is None else stop_grace) + ttl // 20)
         return lease
 
     def has_lease(self) -> bool:
@@ -49,15 +55,19 @@ class Election:
     def start(self) -> None:
         with self._state.change():
             if self._background is None:
+                self._awaits_work = False
                 self._background = Pending(self._state, self.try_acquire)
                 self._state.observers.append(self._campaign_again)
 
     def _campaign_again(self, lease: Lease) -> None:
         if lease.owner is self and lease.reason is not None:
-            self._background = Pending(self._state, self.try_acquire)
+            self._awaits_work = lease.reason == "no-heartbeat"
+            self._background = Pending(self._state, lambda: NOT_YET if self._awaits_work else self.try_acquire())
 
     def leadership(self) -> Lease | None:
-        return self.lease if self._background and self.lease and self.lease.may_work() else None
+        with self._state.change():
+            self._awaits_work = False
+            return self.lease if self._background and self.lease and self.lease.may_work() else None
 
     def stop(self) -> Pending[None] | None:
         with self._state.change():
@@ -104,7 +114,7 @@ class Election:
             return self.key.name, "leader-changed", leader and leader[2], None, leader, 0
         if lease.reason is None:
             return self.key.name, "elected", lease.term, "vacant", leader, 0
-        if lease.reason == "released":
+        if lease.reason in ("released", "no-heartbeat"):
             return self.key.name, "released", lease.term, "resigned", leader, 0
         reason = "clock_stood" if lease.reason == "suspended" else lease.reason
         return self.key.name, "lost", lease.term, reason, leader, 0

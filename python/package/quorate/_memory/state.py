@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import math
 import socket
 import threading
 import time
@@ -189,6 +190,7 @@ class Lease:
         self._hold_at_least = 0
         self._is_in_background = False
         self._until = float("inf")
+        self._heartbeat_timeout: int | None = None
         self._timers: list[threading.Timer] = []
         with state.change():
             state.holders.update(dict.fromkeys(keys, self))
@@ -203,6 +205,34 @@ class Lease:
             self._until = self._acquired_at + end / 1000
             self._timers.append(self._state.call_later(at_most, lambda: self.stop_work("held-too-long")))
             self._timers.append(self._state.call_later(end, lambda: self.end("held-too-long")))
+
+    def expect_heartbeats(self, timeout: int, grace: int) -> None:
+        """Stop the work if it sends no heartbeat for `timeout`, and free the keys `grace` later."""
+        self._heartbeat_timeout = timeout
+        self._until = self._acquired_at + timeout / 1000
+
+        def check() -> None:
+            if not self._is_held:
+                return
+            if (left := self._until - time.monotonic()) > 0:
+                self._timers = [self._state.call_later(math.ceil(left * 1000), check)]
+            else:
+                self.stop_work("no-heartbeat")
+                self._timers = [self._state.call_later(grace, lambda: self.end("no-heartbeat"))]
+
+        check()
+
+    def heartbeat(self) -> None:
+        with self._state.change():
+            if self._heartbeat_timeout is not None and (now := time.monotonic()) < self._until:
+                self._until = now + self._heartbeat_timeout / 1000
+
+    def _check_heartbeat(self) -> None:
+        """Stop the work if its heartbeat is overdue, even if the timer is late."""
+        if self._heartbeat_timeout is not None and self.reason is None:
+            with self._state.change():
+                if time.monotonic() >= self._until:
+                    self.stop_work("no-heartbeat")
 
     def stop_work(self, reason: str) -> None:
         self.reason = self.reason or reason
@@ -239,6 +269,7 @@ class Lease:
         return self._is_unreleased and not self.remaining()
 
     def may_work(self) -> bool:
+        self._check_heartbeat()
         return self._is_unreleased and self.reason is None
 
     def stop_reason(self) -> str | None:

@@ -37,8 +37,8 @@ pub(super) struct StopSender {
 /// Watches the deadlines of the leaderships that the program has received, and sends each `Stop` on time.
 pub(super) struct StopTimer {
     senders: Vec<Weak<StopSender>>,
-    /// When to check next: the earliest deadline at the last check. Renewals only move deadlines later, so
-    /// none is missed.
+    /// When to check next: the earliest deadline at the last check. Renewals and heartbeats only move
+    /// deadlines later, so none is missed.
     next_check: Option<Moment>,
     runtime: runtime::Id,
     /// The fallback timer thread: when it wakes, and the token that it then cancels.

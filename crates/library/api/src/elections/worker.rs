@@ -1,10 +1,11 @@
 //! One election of a set: campaigns, and passes each leadership to the program.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use quorate_proto::EndReason;
-use tokio::sync::mpsc;
+use tokio::sync::{Mutex, mpsc};
 use tokio_util::sync::CancellationToken;
 
 use super::Assignment;
@@ -30,11 +31,36 @@ pub(super) struct ElectionWorker {
     pub(super) assignments: AssignmentSender,
     /// How long this program does not campaign after it has resigned the election by itself.
     pub(super) cooldown: Duration,
+    /// The name's mutex from [`NameTurns`]. `None` without a heartbeat timeout, because work then keeps its lease
+    /// until it has returned.
+    pub(super) turn: Option<Arc<Mutex<()>>>,
+}
+
+/// A mutex for each name, which its worker holds until the work has returned. So a name that is removed from the
+/// set and added again is not won while its former work hangs.
+#[derive(Default)]
+pub(super) struct NameTurns(BTreeMap<String, Weak<Mutex<()>>>);
+
+impl NameTurns {
+    pub(super) fn of(&mut self, name: &str) -> Arc<Mutex<()>> {
+        let known = self.0.entry(name.to_owned()).or_default();
+        let turn = known.upgrade().unwrap_or_default();
+        *known = Arc::downgrade(&turn);
+        turn
+    }
+
+    pub(super) fn forget_unused(&mut self) {
+        self.0.retain(|_, turn| turn.strong_count() > 0);
+    }
 }
 
 impl ElectionWorker {
     /// Runs until the election is removed and the last leadership is released.
     pub(super) async fn run(mut self) {
+        let _turn = match self.turn.take() {
+            Some(turn) => self.removed.run_until_cancelled(turn.lock_owned()).await,
+            None => None,
+        };
         while let Some(won) = self.removed.run_until_cancelled(self.election.campaign()).await {
             let leadership = match won {
                 Ok(leadership) => leadership,
@@ -63,9 +89,19 @@ impl ElectionWorker {
 
             self.lead(&stop).await;
         }
+
+        // Work that hangs keeps the name's turn, but must not delay the end of the set.
+        let is_set_ending = tokio::select! {
+            biased;
+            () = self.election.hung_work_returned() => false,
+            () = self.assignments.closed() => true,
+        };
+        if is_set_ending {
+            self.election.end().await;
+        }
     }
 
-    /// Returns when the leadership is dropped and every voter has acknowledged the release or timed out.
+    /// Returns when the leadership is dropped or revoked, and every voter has acknowledged the release or timed out.
     async fn lead(&self, stop: &StopSender) {
         let inner = &stop.inner;
         let term = stop.term;

@@ -1,98 +1,184 @@
-//! Ends a lock that is held for longer than its `hold_at_most`.
+//! Ends a leadership whose work hangs: a lock after its `hold_at_most`, an election after its
+//! `heartbeat_timeout`.
 //!
-//! Promise: the lease is released only after every clone of the leadership reports its end. The end is fixed
-//! before the program gets the lock, and no validity that is reported to the program reaches beyond that end.
-//! The clocks determine the end, not the timer: a timer that is late only delays the release.
+//! Promise: the lease is released only after every clone of the leadership reports its end, and no validity
+//! that is reported to the program reaches beyond the release. The clocks determine the end, not the timer: a
+//! timer that is late only delays the release. A heartbeat and a check of the limit both read the clocks under
+//! one mutex, so a limit that anybody has seen pass is never renewed.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use quorate_host::{clock, task};
-use quorate_proto::{EndReason, Moment};
-use quorate_runtime::Claim;
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_runtime::{StopDecision, WorkEvent};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::instrument::WithSubscriber;
 use tracing::warn;
 
-use super::{Leadership, LeadershipGuard};
+use super::Leadership;
 use crate::deadline::wait_until;
+use crate::election::SharedElection;
 use crate::leadership_slot::SlotState;
 
-pub(super) struct HoldLimit {
-    max_hold: Duration,
+/// The shortest `heartbeat_timeout`. An ordinary host delays a healthy thread for tens of milliseconds.
+pub(crate) const MIN_HEARTBEAT_TIMEOUT: Duration = Duration::from_millis(100);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LimitKind {
+    HoldAtMost,
+    HeartbeatTimeout,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct HoldLimit {
+    term: Term,
+    kind: LimitKind,
+    length: Duration,
+    /// The time that the work gets to stop, between `soft` and the release.
+    grace: Duration,
     /// The instant at which the work must begin to stop.
-    soft: Moment,
-    /// When the lock stops being valid and is released, whatever the renewals.
-    until: Moment,
-    /// Why the work had to stop; set before the release.
-    reason: Arc<OnceLock<EndReason>>,
-    _timer: AbortOnDropHandle<()>,
+    pub(super) soft: Moment,
+    /// Whether the work has been told to stop because `soft` has passed.
+    pub(super) has_passed: bool,
 }
 
 impl HoldLimit {
-    pub(super) fn allows_work(&self) -> bool {
-        clock::now().at.is_before(self.soft)
+    /// When the lease is released, whatever the renewals.
+    pub(super) fn release(self) -> Moment {
+        self.soft.plus(self.grace)
     }
 
-    pub(super) fn shorten(&self, claim: Claim) -> Claim {
-        Claim { soft: claim.soft.earliest(self.soft), until: claim.until.earliest(self.until), ..claim }
-    }
-
-    pub(super) fn reason(&self) -> Option<EndReason> {
-        self.reason.get().copied()
+    /// The latest end of the validity that the program is told.
+    pub(super) fn reported_end(self) -> Moment {
+        match self.kind {
+            LimitKind::HoldAtMost => self.release(),
+            LimitKind::HeartbeatTimeout => self.soft,
+        }
     }
 }
 
 impl Leadership {
-    /// Tells the work to stop after `max_hold`, and releases the lease once the stop grace and the fence
-    /// margin have passed, too. Call it once, before the program gets this leadership.
+    /// Reports that the work makes progress, which starts the election's
+    /// [`heartbeat_timeout`](crate::ElectionBuilder::heartbeat_timeout) anew. Call it from the work itself,
+    /// between its actions. A separate task would go on calling it while the work hangs.
+    ///
+    /// A heartbeat sends no request. It also counts while the work is stopping, so a long shutdown can keep
+    /// the lease. It has no effect once the timeout has passed, without a timeout, or on a lock.
+    pub fn heartbeat(&self) {
+        let mut locked = self.guard.inner.lock_limit();
+        let now = clock::now().at;
+        if let Some(limit) = &mut *locked
+            && limit.kind == LimitKind::HeartbeatTimeout
+            && now.is_before(limit.soft)
+        {
+            limit.soft = now.plus(limit.length);
+        }
+    }
+
+    /// Limits a lock to `max_hold`. Call it once, before the program gets this leadership.
     pub(crate) fn hold_at_most(&self, max_hold: Option<Duration>) {
-        let Some(max_hold) = max_hold else { return };
-        let margins = self.guard.inner.handle.candidate_info().margins;
-        let soft = clock::now().at.plus(max_hold);
-        let until = soft.plus(margins.stop_grace + margins.fence_margin);
-        self.guard.limit.get_or_init(|| {
-            let guard = Arc::downgrade(&self.guard);
-            let reason = Arc::new(OnceLock::new());
-            let timer_reason = Arc::clone(&reason);
-            let runtime = self.guard.inner.runtime.clone();
-            let timer = async move {
-                wait_until(soft, &runtime).await;
-                if let Some(guard) = guard.upgrade() {
-                    guard.stop_work(max_hold, &timer_reason);
-                }
-                wait_until(until, &runtime).await;
-                if let Some(guard) = guard.upgrade() {
-                    guard.inner.slot.mark_dropped(None);
-                }
-            };
-            let timer = AbortOnDropHandle::new(task::spawn(timer.with_current_subscriber()));
-            HoldLimit { max_hold, soft, until, reason, _timer: timer }
+        self.limit(LimitKind::HoldAtMost, max_hold);
+    }
+
+    /// Limits the time between heartbeats. Call it once, before the program gets this leadership.
+    pub(crate) fn expect_heartbeats(&self, timeout: Option<Duration>) {
+        self.limit(LimitKind::HeartbeatTimeout, timeout);
+    }
+
+    /// Tells the work to stop after `length`, and releases the lease once the stop grace and the fence margin
+    /// have passed, too.
+    fn limit(&self, kind: LimitKind, length: Option<Duration>) {
+        let Some(length) = length else { return };
+        let term = self.guard.term;
+        let inner = &self.guard.inner;
+        self.guard.limit_timer.get_or_init(|| {
+            let margins = inner.handle.candidate_info().margins;
+            let grace = margins.stop_grace + margins.fence_margin;
+            let soft = clock::now().at.plus(length);
+            *inner.lock_limit() = Some(HoldLimit { term, kind, length, grace, soft, has_passed: false });
+            // A campaign may be awaited on another executor.
+            let _inside = inner.runtime.enter();
+            AbortOnDropHandle::new(task::spawn(
+                Arc::clone(inner).enforce_limit(term).with_current_subscriber(),
+            ))
         });
     }
 }
 
-impl LeadershipGuard {
-    /// Waits until `hold_at_most` has passed, tells the work to stop, and returns why the work must stop.
-    /// Returns `None` at once if there is no limit.
-    pub(super) async fn wait_for_hold_limit(&self) -> Option<EndReason> {
-        let limit = self.limit.get()?;
-        // Boxed, so that the futures of locks without `hold_at_most` stay small.
-        Box::pin(wait_until(limit.soft, &self.inner.runtime)).await;
-        self.stop_work(limit.max_hold, &limit.reason);
-        limit.reason()
+impl SharedElection {
+    fn lock_limit(&self) -> MutexGuard<'_, Option<HoldLimit>> {
+        self.limit.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn stop_work(&self, max_hold: Duration, reason: &OnceLock<EndReason>) {
-        let Self { term, inner, .. } = self;
-        inner.slot.end(*term, EndReason::HeldTooLong);
-        inner.control.end(*term);
-        if let SlotState::Held { ending: Some(first), .. } = inner.slot.state()
-            && reason.set(first).is_ok()
-            && first == EndReason::HeldTooLong
-        {
-            warn!(election = %inner.handle.candidate_info().election, term,
-                "the lock ends, because it was held for {max_hold:?} (hold_at_most): its work may hang");
+    /// Returns the limit of `term`, if the term has one and the program has its leadership. Tells the work to
+    /// stop if the limit has passed.
+    pub(super) fn check_limit(&self, term: Term) -> Option<HoldLimit> {
+        let mut locked = self.lock_limit();
+        let limit = locked.as_mut().filter(|limit| limit.term == term)?;
+        let now = clock::now().at;
+        if limit.has_passed || now.is_before(limit.soft) {
+            return Some(*limit);
+        }
+        limit.has_passed = true;
+        let limit = *limit;
+
+        // Keep the mutex meanwhile. Otherwise the next campaign could begin first, and `end` would stop it.
+        if limit.kind == LimitKind::HeartbeatTimeout {
+            self.handle.report(WorkEvent::Hung(term, limit.length));
+        }
+        // A process that did not run finds its lease run out, too. The work is not to blame then.
+        let has_lapsed =
+            self.claim_of(term).is_some_and(|claim| claim.stop_decision(now) == StopDecision::RanOut);
+        let reason = match limit.kind {
+            _ if has_lapsed => EndReason::Lapsed,
+            LimitKind::HoldAtMost => EndReason::HeldTooLong,
+            LimitKind::HeartbeatTimeout => EndReason::NoHeartbeat,
+        };
+        self.slot.end(term, reason);
+        self.control.end(term);
+        drop(locked);
+
+        self.log_passed_limit(limit);
+        Some(limit)
+    }
+
+    fn log_passed_limit(&self, HoldLimit { term, length, .. }: HoldLimit) {
+        let election = &self.handle.candidate_info().election;
+        let has_hung = self.handle.view().work.has_hung(term);
+        match self.slot.state() {
+            SlotState::Held { ending: Some(EndReason::HeldTooLong), .. } => warn!(%election, term,
+                "the lock ends, because it was held for {length:?} (hold_at_most): its work may hang"),
+            SlotState::Held { ending: Some(EndReason::NoHeartbeat | EndReason::Resigned), .. }
+                if has_hung =>
+            {
+                warn!(%election, term,
+                    "the leadership ends, because the work sent no heartbeat for {length:?} (heartbeat_timeout); this \
+                     process campaigns again when the work has returned. If the work is only slow, raise the timeout");
+            }
+            _ => {}
+        }
+    }
+
+    /// Removes the limit of `term`, whose work has returned, and returns the limit.
+    pub(super) fn remove_limit(&self, term: Term) -> Option<HoldLimit> {
+        // The work may have kept the timer from running.
+        self.check_limit(term)?;
+        let limit = self.lock_limit().take()?;
+        if limit.has_passed {
+            self.handle.report(WorkEvent::Returned);
+        }
+        Some(limit)
+    }
+
+    async fn enforce_limit(self: Arc<Self>, term: Term) {
+        while let Some(limit) = self.check_limit(term) {
+            if limit.has_passed {
+                wait_until(limit.release(), &self.runtime).await;
+                return self.slot.revoke(term);
+            }
+            // A heartbeat only moves the limit later, so waking at the old limit is early enough.
+            wait_until(limit.soft, &self.runtime).await;
         }
     }
 }

@@ -93,9 +93,9 @@ impl Series {
 
         gauge(&families.ttl)?.set(info.ttl.as_secs_f64());
         gauge(&families.start)?.set(Duration::from_micros(clock::now().wall_us).as_secs_f64());
-        // Only a lock is held too long, and locks have no such series.
-        let end_reasons: Vec<_> =
-            END_REASONS.iter().copied().filter(|&why| why != EndReason::HeldTooLong).collect();
+        // Only a program is told that its limit has passed. The election's task sees a resignation.
+        let is_limit = |why: &EndReason| matches!(why, EndReason::HeldTooLong | EndReason::NoHeartbeat);
+        let end_reasons: Vec<_> = END_REASONS.iter().copied().filter(|why| !is_limit(why)).collect();
 
         Ok(Self {
             info: info.clone(),

@@ -7,6 +7,7 @@ use quorate_runtime::{Absence, CandidateControl, CooldownCause, ElectionView, In
 pub(super) enum Obstacle {
     Inert(InertReason),
     WorkFailed,
+    WorkHangs,
     Preparing,
     WorkerUnhealthy,
     Ending,
@@ -34,6 +35,7 @@ impl Obstacle {
         let work = &view.work;
         match view.phase(now) {
             _ if view.has_failed_work(now) => Some(Self::WorkFailed),
+            _ if work.is_hanging() => Some(Self::WorkHangs),
             _ if work.is_preparing() => Some(Self::Preparing),
             _ if work.is_worker_unhealthy() => Some(Self::WorkerUnhealthy),
             _ if view.is_ending => Some(Self::Ending),
@@ -61,6 +63,9 @@ impl Obstacle {
         match self {
             Self::Inert(reason) => reason.message(),
             Self::WorkFailed => "its work failed there, and is not tried again yet",
+            Self::WorkHangs => {
+                "its work sent no heartbeat, and has not returned yet; restart it if that lasts"
+            }
             Self::Preparing => "its --demote is still running",
             Self::WorkerUnhealthy => "its worker is not healthy",
             Self::Ending => "it is being stopped",
@@ -74,7 +79,7 @@ impl Obstacle {
             }
             Self::StatusFileLapsed => "it could not write its status file, and campaigns again after one TTL",
             Self::WithdrawnFromSet => {
-                "it has resigned all its elections, is stuck in one, cannot write its status file, or its worker is unhealthy"
+                "it has resigned all its elections, is stuck or hangs in one, cannot write its status file, or its worker is unhealthy"
             }
             Self::NoQuorum => "it does not reach a majority of the voters",
             Self::VotersTooSlow => "it is too far from a majority of the voters for timing.voterTimeout",
