@@ -5,10 +5,16 @@ use std::time::Duration;
 use pyo3::call::PyCallArgs;
 use pyo3::prelude::*;
 use quorate::{Error, Leader, NotAcquired};
+use quorate_api::hosting::Outage;
 
 /// Converts an error of the library into the matching Python exception.
 pub fn to_exception(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
-    let NotAcquired { error, retry_in, .. } = error.into();
+    let refused = error.into();
+    let outage = Outage::of(&refused).map(|outage| match outage {
+        Outage::Mismatch => "mismatch",
+        Outage::Refused => "refused",
+    });
+    let NotAcquired { error, retry_in, .. } = refused;
     let retry_in = retry_in.as_ref().map(Duration::as_secs_f64);
 
     match error {
@@ -30,7 +36,7 @@ pub fn to_exception(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
             exception(py, "TakenError", (lock, identity, term, renewed_ago, retry_in, limit))
         }
         Error::VotersMissing { lock, missing } | Error::HolderUnknown { lock, missing } => {
-            exception(py, "VotersMissingError", (lock, missing))
+            exception(py, "VotersMissingError", (lock, missing, outage))
         }
         Error::VotersStarted { lock } => exception(py, "VotersStartedError", (lock, retry_in)),
         Error::Undecided { lock, waited } => {

@@ -135,6 +135,17 @@ def test_missing_majority_raises(count: int, fault: signal.Signals, new_servers:
     assert waited < 60 if is_down else waited >= 3
 
 
+@pytest.mark.parametrize("login", ["", ":wrong@"], ids=["no password", "wrong password"])
+def test_refused_login_raises_without_waiting(login: str, new_servers: Callable[..., Servers]) -> None:
+    [server] = new_servers(1, is_new=True)
+    server.client.config_set("requirepass", "secret")
+    begun = time.monotonic()
+    with pytest.raises(quorate.VotersMissingError):
+        # The retries last long enough for a busy machine to respond.
+        quorate.compat.Redlock([server.url.replace("//", f"//{login}")], retry_delay=2).lock("no login", 60_000)
+    assert time.monotonic() - begun < 60
+
+
 @covers_rows("servers that other programs use with `quorate.Voters`")
 def test_custom_voter_names_require_voters_object(
     new_servers: Callable[..., Servers],

@@ -31,10 +31,6 @@ CannotObtainLock = MultipleRedlockException = QuorateError
 #: Matches Quorate's lease key. A program that uses it as the resource already shares its lock with Quorate.
 _LEASE_KEY = re.compile(r"quorate:\{([^{}]+)\}:lease")
 _VOTER_NAMES = "abcdefghi"
-#: Part of a voter's error message if other programs know that server by another name.
-_OTHER_VOTERS = "its data belongs to another configuration"
-#: Matches a voter's error message if the server is down or refuses the login. redlock-py does not wait for that.
-_REFUSAL = re.compile(r"nothing listens at the address|\((NOAUTH|WRONGPASS)\)")
 #: Matches URL options that would disable certificate verification.
 _INSECURE_TLS_OPTIONS = re.compile(r"(?<=[?&])ssl_(cert_reqs=none|check_hostname=false)(&|$)", re.IGNORECASE)
 #: Matches everything in a URL except its address and path.
@@ -113,7 +109,7 @@ class Redlock:
         except TakenError:
             return False
         except VotersMissingError as error:
-            if _has_other_voters(error):
+            if error._outage == "mismatch":
                 raise OtherVotersError(str(error)) from None
             raise
         for key, former in list(self._leases.items()):
@@ -133,7 +129,8 @@ class Redlock:
         try:
             return attempt(self.retry_count * self.retry_delay, False)
         except VotersMissingError as error:
-            if all(map(_REFUSAL.search, error.missing.values())) or _has_other_voters(error):
+            # redlock-py does not wait for servers that are down or refuse the login, and a mismatch lasts.
+            if error._outage is not None:
                 raise
         except NotAcquiredError:
             pass
@@ -170,7 +167,3 @@ def _voters(connections: object) -> Voters:
     if len(urls) > len(_VOTER_NAMES):
         raise SettingError(f"{len(urls)} servers are too many: give 1, 3, 5, 7 or 9")
     return Voters(dict(zip(_VOTER_NAMES, urls)))
-
-
-def _has_other_voters(error: VotersMissingError) -> bool:
-    return any(_OTHER_VOTERS in cause for cause in error.missing.values())

@@ -1,6 +1,7 @@
 """The exceptions of this package. Each message suggests a remedy."""
 
 import math
+from typing import Literal
 
 
 def _quoted(name: str) -> str:
@@ -185,14 +186,18 @@ class VotersMissingError(NotAcquiredError):
         missing: The cause for each unavailable voter, by voter name.
     """
 
-    def __init__(self, name: str, missing: dict[str, str]) -> None:
+    def __init__(
+        self, name: str, missing: dict[str, str], _outage: Literal["mismatch", "refused"] | None = None
+    ) -> None:
         causes = ", ".join(f"{voter} ({cause})" for voter, cause in missing.items())
         remedy = "start them or correct their URLs"
         super().__init__(name, f"cannot acquire {_quoted(name)}, because too few voters respond: {remedy}: {causes}")
         self.missing = missing
+        # "mismatch" if a server has the data of other voters, and "refused" if each is down or refuses the login.
+        self._outage = _outage
 
     def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (self.name, self.missing)
+        return type(self), (self.name, self.missing, self._outage)
 
 
 class VotersStartedError(NotAcquiredError):

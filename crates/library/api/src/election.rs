@@ -19,6 +19,7 @@ use tracing::warn;
 
 use super::builder::ElectionBuilder;
 use super::error::{Error, NotAcquired};
+use super::hosting::Outage;
 use super::leadership::{HoldLimit, Leadership};
 use super::leadership_slot::{LeadershipSlot, SlotState};
 use super::observer::Observer;
@@ -474,7 +475,13 @@ impl SharedElection {
             Error::Undecided { lock, waited }
         };
 
-        NotAcquired { error, retry_in, has_pending_voter }
+        let outage = match &error {
+            Error::VotersMissing { missing, .. } => {
+                Outage::from_kinds(missing.keys().map(|voter| view.voter_error_kind(voter)))
+            }
+            _ => None,
+        };
+        NotAcquired { error, retry_in, has_pending_voter, outage }
     }
 }
 

@@ -9,6 +9,8 @@ use quorate_proto::{TRUST_REMEDY, TrustServers};
 use quorate_redis::InvalidText;
 use quorate_runtime::{ElectionError, HELD_ON_FORMER_SERVER, Leader, seconds};
 
+use crate::hosting::Outage;
+
 /// Why a call could not create or acquire [`Voters`](crate::Voters), [`Election`](crate::Election),
 /// [`Leadership`](crate::Leadership) or [`Lock`](crate::Lock).
 ///
@@ -199,6 +201,8 @@ pub struct NotAcquired {
     pub retry_in: Option<Duration>,
     /// Whether one of the missing voters has neither responded nor failed.
     pub(crate) has_pending_voter: bool,
+    /// Why the voters are missing, if their errors tell.
+    pub(crate) outage: Option<Outage>,
 }
 
 impl fmt::Display for NotAcquired {
@@ -221,7 +225,7 @@ impl std::error::Error for NotAcquired {}
 
 impl From<Error> for NotAcquired {
     fn from(error: Error) -> Self {
-        Self { error, retry_in: None, has_pending_voter: false }
+        Self { error, retry_in: None, has_pending_voter: false, outage: None }
     }
 }
 

@@ -8,14 +8,14 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_proto::lease::Deadlines;
 use quorate_proto::{EndReason, Term};
-use quorate_redis::Voter;
+use quorate_redis::{Voter, VoterErrorKind};
 use quorate_runtime::{ElectionSettings, MetricsSink};
 use quorate_steering::{ElectionEntry, Node, Preference};
 use tokio::sync::watch;
 
 use super::builder::{AgentSettings, ElectionBuilder};
 use super::election::{Election, SharedElection};
-use super::error::Error;
+use super::error::{Error, NotAcquired};
 use super::leadership::Leadership;
 use super::leadership_slot::SlotState;
 use super::lock::{Lock, LockBuilder};
@@ -32,6 +32,36 @@ pub struct Host {
 pub struct LeadershipView {
     inner: Arc<SharedElection>,
     term: Term,
+}
+
+/// A cause of [`Error::VotersMissing`] that waiting does not cure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outage {
+    /// A missing voter has the data of another configuration.
+    Mismatch,
+    /// Each missing voter is down, or refuses the login.
+    Refused,
+}
+
+impl Outage {
+    /// Why the voters are missing, if that has caused the refusal and their errors tell.
+    #[must_use]
+    pub fn of(refused: &NotAcquired) -> Option<Self> {
+        refused.outage
+    }
+
+    /// `kinds` has an entry for each missing voter, which is `None` if no request to that voter has failed.
+    pub(crate) fn from_kinds(kinds: impl Iterator<Item = Option<VoterErrorKind>>) -> Option<Self> {
+        let mut outage = Some(Self::Refused);
+        for kind in kinds {
+            match kind {
+                Some(VoterErrorKind::Mismatch) => return Some(Self::Mismatch),
+                Some(VoterErrorKind::Refused | VoterErrorKind::NoAuth | VoterErrorKind::WrongPass) => {}
+                _ => outage = None,
+            }
+        }
+        outage
+    }
 }
 
 impl Host {

@@ -5,13 +5,14 @@ use std::time::Duration;
 use quorate_steering::Node;
 
 use super::error::{Error, NotAcquired};
+use super::hosting::Outage;
 
 /// If requests are queued in this process, replaces an error that names no definite cause by `Overloaded`, or
 /// by `VotersMissing` if silent voters stall the queue.
 pub(super) fn attribute_to_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
     match undecided_lock_name(&refused) {
         Some(lock) if node.admission().load().queued > 0 => {
-            admission_timeout_error(node, lock.to_owned(), waited).into()
+            admission_timeout_error(node, lock.to_owned(), waited)
         }
         _ => refused,
     }
@@ -33,9 +34,12 @@ fn undecided_lock_name(refused: &NotAcquired) -> Option<&str> {
 
 /// The error for a request that timed out in this process's queue: `VotersMissing` if silent voters stall the
 /// queue, and otherwise `Overloaded`.
-pub(super) fn admission_timeout_error(node: &Node, lock: String, waited: Duration) -> Error {
-    if let Some(missing) = node.missing_voters() {
-        return Error::VotersMissing { lock, missing };
+pub(super) fn admission_timeout_error(node: &Node, lock: String, waited: Duration) -> NotAcquired {
+    if let Some(errors) = node.missing_voters() {
+        let outage = Outage::from_kinds(errors.values().map(|error| Some(error.kind)));
+        let missing = errors.into_iter().map(|(voter, error)| (voter, error.to_string())).collect();
+        return NotAcquired { outage, ..NotAcquired::from(Error::VotersMissing { lock, missing }) };
     }
     Error::Overloaded { lock, requests: node.admission().load().queued.max(1), are_for_name: false, waited }
+        .into()
 }

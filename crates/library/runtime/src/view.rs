@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{Moment, Now, Term, VoterList, whole_ms};
+use quorate_redis::VoterErrorKind;
 use quorate_work_contract::{Claim, WorkState, WorkStatus};
 
 pub(crate) use self::steering::NotedCause;
@@ -326,6 +327,12 @@ impl ElectionView {
     #[must_use]
     pub fn voter_statuses(&self, now: Moment) -> Vec<VoterStatus> {
         self.observations().voter_statuses(&self.info.voters, self.holds(now), now)
+    }
+
+    /// The kind of error with which the requests to the named voter fail, if they do.
+    #[must_use]
+    pub fn voter_error_kind(&self, voter: &str) -> Option<VoterErrorKind> {
+        self.observations().voter_error_kind(self.info.voters.index_of(voter)?)
     }
 
     /// The other candidates that hold an unreleased record, with one entry per responding voter.

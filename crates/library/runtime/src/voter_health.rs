@@ -350,6 +350,7 @@ impl VoterHealth {
             version: entry.version.clone(),
             node: entry.node.clone(),
             error: entry.errors.as_ref().and_then(|errors| errors.text.clone()).or(duplicate),
+            error_kind: entry.errors.as_ref().and_then(|errors| Some(errors.ongoing?.kind)),
         }
     }
 }

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use quorate_host::clock;
-use quorate_redis::{Scope, Voter, VoterLists};
+use quorate_redis::{Scope, Voter, VoterError, VoterLists};
 use quorate_runtime::admission::{Admission, Permit};
 use quorate_runtime::{
     ElectionError, ElectionSettings, ElectionTask, LockLog, MetricsSink, NodeResources, ScopedVoter,
@@ -76,13 +76,13 @@ impl Node {
 
     /// The name and last error of each failing voter; `None` while the remaining voters are a quorum.
     #[must_use]
-    pub fn missing_voters(&self) -> Option<BTreeMap<String, String>> {
+    pub fn missing_voters(&self) -> Option<BTreeMap<String, VoterError>> {
         let voters = &self.shared.voters;
         let list = self.lists().list().for_leases();
         let failure =
             |index: usize| voters[index].failure().filter(|error| !error.may_affect_only_one_election());
         let responding = list.active_voters().iter().filter(|&index| failure(index).is_none()).collect();
-        let cause = |index: usize| Some((voters[index].name().to_owned(), failure(index)?.to_string()));
+        let cause = |index: usize| Some((voters[index].name().to_owned(), failure(index)?));
         (!list.is_quorum(responding)).then(|| list.active_voters().iter().filter_map(cause).collect())
     }
 

@@ -14,7 +14,7 @@ use tracing::instrument::WithSubscriber;
 use super::LockBuilder;
 use crate::builder::DISCARD_LOGS;
 use crate::election::Election;
-use crate::error::Error;
+use crate::error::{Error, NotAcquired};
 use crate::overload::admission_timeout_error;
 
 /// Everything that is needed to start the candidate of a lock.
@@ -49,7 +49,7 @@ impl LockBuilder {
         &self,
         request: Box<LockRequest>,
         wait: Option<Duration>,
-    ) -> Result<Election, Error> {
+    ) -> Result<Election, NotAcquired> {
         let caller =
             if self.voters.held.is_any_held_by_caller() { Caller::Holder } else { self.caller.clone() };
         if let Some(permit) = self.voters.admission.try_permit_to_start(&caller) {
@@ -61,7 +61,7 @@ impl LockBuilder {
             let permit = request.permit(&caller, wait).await?;
             Ok(request.start(permit))
         });
-        let ended = |_| Err(Error::Ended { cause: "because its runtime is shutting down".to_owned() });
+        let ended = |_| Err(Error::Ended { cause: "because its runtime is shutting down".to_owned() }.into());
         AbortOnDropHandle::new(starting).await.unwrap_or_else(ended)
     }
 }
@@ -69,7 +69,7 @@ impl LockBuilder {
 impl LockRequest {
     /// Waits for a permit from admission control. A single try waits for as long as the voters respond: its
     /// result must not depend on the load.
-    async fn permit(&self, caller: &Caller, wait: Option<Duration>) -> Result<Permit, Error> {
+    async fn permit(&self, caller: &Caller, wait: Option<Duration>) -> Result<Permit, NotAcquired> {
         let name = &self.settings.candidate_info.election;
         let started_at = clock::now().at;
         tracing::dispatcher::with_default(&self.lock_log.dispatch, || {

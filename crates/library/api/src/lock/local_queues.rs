@@ -49,7 +49,7 @@ impl LocalQueues {
 
     /// Waits for the earlier waiters of this program, and then campaigns with the candidate that `start`
     /// makes. `wait` must not be zero.
-    pub(super) async fn take<F: Future<Output = Result<Election, Error>>>(
+    pub(super) async fn take<F: Future<Output = Result<Election, NotAcquired>>>(
         &self,
         key: LocalQueueKey,
         wait: Option<Duration>,

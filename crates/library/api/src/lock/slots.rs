@@ -116,7 +116,7 @@ impl LockBuilder {
             holders.push(holder.map(|holder| *holder));
         }
         let lock = self.candidate.lock_name()?;
-        Ok(NotAcquired { error: Error::AllLocked { lock, holders }, retry_in, has_pending_voter: false })
+        Ok(NotAcquired { retry_in, ..NotAcquired::from(Error::AllLocked { lock, holders }) })
     }
 }
 

@@ -5,8 +5,7 @@ use quorate_proto::ListVersion;
 use super::{Cause, VoterError};
 use crate::{Endpoint, Scope};
 
-/// The problem text for a wrong voter name. It must begin like every other mismatch, because the Python
-/// package matches those words.
+/// The problem text for a wrong voter name.
 const PROBLEM: &str = "its data belongs to another configuration, or to another voter whose address led here";
 const REMEDY: &str = "correct the URLs if they are wrong. If addresses were only crossed for a moment, a running candidate \
                       renames the voter after two TTLs; else see \"Crossed addresses\" in docs/operate/redis.md";
