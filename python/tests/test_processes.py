@@ -1,5 +1,6 @@
 """Pauses, signals, forks and ends of processes."""
 
+import os
 import signal
 import socket
 import subprocess
@@ -338,6 +339,13 @@ while not election.leadership:
     assert program.wait_for_exit() == (0, "")
     assert is_free(one_server, "last")
     assert is_free(one_server, "last election")
+
+
+def test_exit_releases_under_lazy_imports(run_python: Callable[..., Program], one_server: Servers) -> None:
+    code = "import sys, quorate; lease = quorate.Voters(sys.argv[1]).lock('lazy', ttl=600).acquire()"
+    program = run_python(code, one_server[0].url, env={**os.environ, "PYTHON_LAZY_IMPORTS": "all"})
+    assert program.wait_for_exit() == (0, "")
+    assert not one_server[0].client.exists("quorate:{lazy}:lease")
 
 
 def test_exit_during_election_leaks_no_lease(start: Callable[..., Program], one_server: Servers) -> None:

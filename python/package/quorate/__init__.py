@@ -12,6 +12,7 @@ charged invoice 42
 A Redis that was just started or flushed grants nothing for about 10 s, so `wait` is longer than that.
 """
 
+from . import _ending
 from ._decorator import current_lease
 from ._election import Election
 from ._elections import Elections
@@ -39,6 +40,8 @@ from .errors import (
 )
 
 __version__ = VERSION
+
+_ending.register_exit_handler()
 
 __all__ = [
     "AsyncLease",

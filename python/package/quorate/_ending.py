@@ -22,7 +22,13 @@ _started: weakref.WeakValueDictionary[int, Election] = weakref.WeakValueDictiona
 _finalizer_pid: int | None = None
 
 
-@atexit.register
+def register_exit_handler() -> None:
+    """Release at exit. The package calls this, because under lazy imports nothing else need load this module."""
+    # Exit handlers run in reverse order. Reading `LOGGER` loads `logging`, whose handler must run after this one.
+    _ = LOGGER
+    atexit.register(_at_exit)
+
+
 def _at_exit() -> None:
     # A dummy thread was not started by Python. The native module's callback thread is one.
     threads = [thread for thread in threading.enumerate() if type(thread).__name__ != "_DummyThread"]
