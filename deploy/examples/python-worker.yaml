@@ -13,7 +13,7 @@ data:
       - {name: c, url: "redis://redis-c.example.internal:6379"}
     auth: {username: quorate, passwordFile: /etc/quorate-secrets/password}
   worker.py: |
-    import os, signal, sys, time, urllib.request
+    import os, signal, urllib.request
 
     def term():
         """The term that this Pod leads, or None."""
@@ -23,12 +23,11 @@ data:
         except OSError:  # 503 is one, too: somebody else leads
             return None
 
-    # The first process of a container ignores signals that it does not handle.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-    while True:
+    # SIGTERM waits until the report is finished, and then ends the loop.
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+    while not signal.sigtimedwait([signal.SIGTERM], 1):
         if leading := term():
             print(f"term {leading}: one report more", flush=True)
-        time.sleep(1)
 ---
 apiVersion: apps/v1
 kind: Deployment

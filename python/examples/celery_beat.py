@@ -11,6 +11,8 @@ if the leader fails between saving and sending it. If Redis loses the times, the
 
 import logging
 import os
+import signal
+from contextlib import contextmanager
 from datetime import datetime
 
 import quorate
@@ -19,6 +21,19 @@ from redis import Redis, RedisError
 
 LAST_SENT = "celery-beat:last-sent"
 RETRY_SECONDS = 0.5
+
+
+@contextmanager
+def sigterm_deferred():
+    """Run Celery's handler for SIGTERM only after the block, because that handler exits at once."""
+    received = []
+    handler = signal.signal(signal.SIGTERM, lambda *_: received.append(True))
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, handler)
+        if received:
+            signal.raise_signal(signal.SIGTERM)
 
 
 class ElectedScheduler(Scheduler):
@@ -32,7 +47,7 @@ class ElectedScheduler(Scheduler):
         self.election = quorate.Voters(os.environ["REDIS_URL"]).election("celery-beat").start()
 
     def tick(self):
-        if self.is_closed:  # Celery can lose its own SystemExit if SIGTERM comes while it sends
+        if self.is_closed:  # Celery can lose its own SystemExit if a signal comes during a request
             raise SystemExit
         try:
             if leadership := self.election.leadership:
@@ -57,6 +72,7 @@ class ElectedScheduler(Scheduler):
         leadership = self.election.leadership
         return leadership and leadership.term == self.loaded_term
 
+    @sigterm_deferred()
     def apply_entry(self, entry, producer=None):
         if not self.still_leads():  # beat may have waited for its broker
             return

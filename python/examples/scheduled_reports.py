@@ -4,6 +4,7 @@ REDIS_URL=redis://localhost:6379 python scheduled_reports.py
 """
 
 import os
+import signal
 
 import quorate
 from apscheduler.schedulers.background import BackgroundScheduler
@@ -14,7 +15,11 @@ def report(leadership):
         print(f"reported in term {leadership.term}", flush=True)
 
 
-for leadership in quorate.Voters(os.environ["REDIS_URL"]).election("reports"):
+election = quorate.Voters(os.environ["REDIS_URL"]).election("reports")
+for number in signal.SIGINT, signal.SIGTERM:
+    signal.signal(number, lambda *_: election.stop())
+
+for leadership in election:
     scheduler = BackgroundScheduler()
     scheduler.add_job(report, "interval", seconds=1, args=[leadership])
     scheduler.start()

@@ -2,12 +2,13 @@
 
 REDIS_URL=redis://localhost:6379 python sharded_consumer.py
 
-An order stays in a second list until it is handled. If a consumer is cancelled, no order is lost, but one may be
-handled twice.
+An order stays in a second list until it is handled. At SIGTERM or a handover, a consumer finishes its order. If it
+crashes or loses its lease, no order is lost, but one may be handled twice.
 """
 
 import asyncio
 import os
+import signal
 
 import quorate
 from redis.asyncio import Redis
@@ -15,22 +16,31 @@ from redis.asyncio import Redis
 SHARDS = [f"orders-{number}" for number in range(8)]
 
 
+async def handle(order, shard, term):
+    print(f"{order} of {shard} in term {term}", flush=True)
+
+
 async def consume(leadership, queues):
     shard, taken = leadership.name, f"{leadership.name}:taken"
-    async with leadership:  # cancels the block when the shard is handed over, paused or lost
-        while True:
-            order = await queues.lindex(taken, 0) or await queues.blmove(shard, taken, 0)
-            print(f"{order} of {shard} in term {leadership.term}", flush=True)
-            await queues.lrem(taken, 1, order)
+    try:
+        while leadership:  # false when the shard is handed over, paused or lost
+            # Wait for at most a second, so that an idle consumer notices when it must stop.
+            order = await queues.lindex(taken, 0) or await queues.blmove(shard, taken, 1)
+            if order and leadership:
+                await handle(order, shard, leadership.term)
+                await queues.lrem(taken, 1, order)
+    finally:
+        await leadership.release()
 
 
 async def main():
-    # Disable redis-py's socket timeout, because there may be no order for hours.
-    queues = Redis.from_url(os.environ["REDIS_URL"], decode_responses=True, socket_timeout=None)
-    consumers = {}  # asyncio keeps only weak references to tasks
-    async with quorate.Voters(os.environ["REDIS_URL"]).elections(SHARDS) as shards:
+    queues = Redis.from_url(os.environ["REDIS_URL"], decode_responses=True)
+    voters = quorate.Voters(os.environ["REDIS_URL"])
+    async with voters.elections(SHARDS) as shards, asyncio.TaskGroup() as consumers:
+        for number in signal.SIGINT, signal.SIGTERM:
+            asyncio.get_running_loop().add_signal_handler(number, shards.stop)
         async for leadership in shards:
-            consumers[leadership.name] = asyncio.create_task(consume(leadership, queues))
+            consumers.create_task(consume(leadership, queues))
 
 
 asyncio.run(main())

@@ -1,5 +1,6 @@
 //! An election that a program takes part in.
 
+use std::convert::Infallible;
 use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +10,7 @@ use pyo3::prelude::*;
 use quorate::{Error, Leadership, NotAcquired, Observer};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
-use tokio_util::sync::DropGuard;
+use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::background::Background;
 use crate::errors;
@@ -35,6 +36,8 @@ pub struct Election {
     settings: Settings,
     candidate: PerProcess<Candidate>,
     background: PerProcess<Background>,
+    /// Cancelled when the loops over the election have to end.
+    loops_ended: PerProcess<CancellationToken>,
 }
 
 /// This process's candidate in an election. The candidate ends when its last clone is dropped, or when the
@@ -96,7 +99,19 @@ impl Candidate {
 
 impl Election {
     pub fn new(voters: Py<Voters>, name: String, settings: Settings) -> Self {
-        Self { voters, name, settings, candidate: PerProcess::new(), background: PerProcess::new() }
+        Self {
+            voters,
+            name,
+            settings,
+            candidate: PerProcess::new(),
+            background: PerProcess::new(),
+            loops_ended: PerProcess::new(),
+        }
+    }
+
+    fn loops_ended(&self) -> CancellationToken {
+        let Ok(ended) = self.loops_ended.get(|| Ok::<_, Infallible>(CancellationToken::new()));
+        ended
     }
 
     fn candidate(&self, py: Python<'_>) -> PyResult<Candidate> {
@@ -138,6 +153,25 @@ impl Election {
             won.map(|leadership| Lease::for_election(leadership, service))
         };
         Pending::begin(campaign, Lease::convert_result)
+    }
+
+    /// Starts the campaign of a loop. The result is a `Lease`, or `None` after `end_loops`.
+    fn next(&self, py: Python<'_>) -> PyResult<Pending> {
+        let candidate = self.candidate(py)?;
+        let service = Service::current()?;
+        let ended = self.loops_ended();
+        let campaign = async move {
+            let won = ended.run_until_cancelled(candidate.campaign(None)).await?;
+            Some(won.map(|leadership| Lease::for_election(leadership, service)))
+        };
+        Pending::begin(campaign, |py, won| {
+            won.map_or_else(|| Ok(py.None()), |won| Lease::convert_result(py, won))
+        })
+    }
+
+    /// Ends the present and all later campaigns of `next`.
+    fn end_loops(&self) {
+        self.loops_ended().cancel();
     }
 
     /// Starts to campaign in the background, for work that runs elsewhere in the program.

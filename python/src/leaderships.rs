@@ -29,6 +29,13 @@ impl Leaderships {
         self.0.iter().map(hosting::time_to_stop).min().flatten()
     }
 
+    /// Tells the work to stop. The leases are renewed until they are released.
+    pub fn give_up(&self) {
+        for leadership in &self.0 {
+            hosting::LeadershipView::of(leadership).give_up(false);
+        }
+    }
+
     pub fn heartbeat(&self) {
         self.0.iter().for_each(Leadership::heartbeat);
     }

@@ -247,6 +247,11 @@ impl Lease {
         self.read_leaderships(Leaderships::remaining).as_secs_f64()
     }
 
+    /// Tells the work to stop, and keeps the lease until it is released.
+    fn give_up(&self) {
+        self.read_leaderships(Leaderships::give_up);
+    }
+
     /// Starts the election's `heartbeat_timeout` anew.
     fn heartbeat(&self, py: Python<'_>) -> PyResult<()> {
         self.shared(py)?.read_leaderships(Leaderships::heartbeat);

@@ -19,6 +19,7 @@ from conftest import ROOT, WAIT_TIMEOUT, Program, Servers, eventually, free_port
 
 #: What the guide's recipes leave to the reader.
 PRELUDE = """
+import signal
 import quorate
 voters = quorate.Voters("redis://localhost:6379")
 

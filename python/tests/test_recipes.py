@@ -167,19 +167,51 @@ def test_celery_beat_delays_task_until_send_time_is_saved(recipe: Callable[..., 
 
 
 @pytest.mark.usefixtures("beats")
-def test_celery_beat_exits_after_swallowed_sigterm(recipe: Callable[..., Program], tmp_path: Path) -> None:
+def test_celery_beat_exits_after_swallowed_signal(recipe: Callable[..., Program], tmp_path: Path) -> None:
     with (tmp_path / "tasks.py").open("a") as tasks:
         tasks.write("""
 import signal
 def send_task(*arguments, **options):
     try:
-        signal.raise_signal(signal.SIGTERM)
+        signal.raise_signal(signal.SIGINT)
     finally:
         raise ValueError("I/O operation on closed file")  # as redis-py does
 app.send_task = send_task
 """)
     code, output = recipe("celery_beat.py").wait_for_exit()
     assert code == 0, output
+
+
+@pytest.mark.usefixtures("beats")
+def test_celery_beat_sends_its_task_before_sigterm_ends_it(recipe: Callable[..., Program], tmp_path: Path) -> None:
+    with (tmp_path / "tasks.py").open("a") as tasks:
+        tasks.write("""
+import signal
+def send_task(*arguments, **options):
+    signal.raise_signal(signal.SIGTERM)
+    os.write(1, b"the task was sent")
+app.send_task = send_task
+""")
+    code, output = recipe("celery_beat.py").wait_for_exit()
+    assert (code, output.count("the task was sent")) == (0, 1), output
+
+
+def test_gunicorn_finishes_its_job_at_sigterm(recipe: Callable[..., Program], tmp_path: Path) -> None:
+    (tmp_path / "web.py").write_text("""
+import builtins, os, time
+def app(environ, start_response): ...
+def report(text, flush):
+    os.write(1, b"begun\\n")
+    time.sleep(3)
+    os.write(1, b"finished\\n")
+builtins.print = report
+""")
+    server = recipe("gunicorn_jobs.py")
+    assert server.read_line() == "begun"
+    server.terminate()
+    # A worker that is still starting misses the signal, and gunicorn kills it after 30 s.
+    output, _ = server.communicate(timeout=3 * WAIT_TIMEOUT)
+    assert output.count("finished") == output.count("begun") + 1
 
 
 def test_gunicorn_reload_hands_over_jobs(recipe: Callable[..., Program], one_server: Servers, tmp_path: Path) -> None:
@@ -214,7 +246,8 @@ def test_only_one_apscheduler_runs_jobs(recipe: Callable[..., Program]) -> None:
     assert term.startswith("reported in term ")
     second = recipe("scheduled_reports.py")
     assert first.read_line() == first.read_line() == term
-    assert "KeyboardInterrupt" in stop(first)
+    stop(first)
+    assert first.returncode == 0
     assert second.read_line() > term, "all that it printed is of the next term"
 
 
@@ -257,7 +290,7 @@ def test_only_one_asyncio_consumer_reads_orders(recipe: Callable[..., Program], 
         return any(client["cmd"] == "blmove" and "b" in client["flags"] for client in clients)
 
     eventually("it waits for the next one", waits_for_an_order)
-    # Simulate a consumer that was cancelled while handling an order.
+    # Simulate a consumer that crashed while handling an order.
     one_server[0].client.rpush("orders:taken", "cut")
     stop(first)
     one_server[0].client.rpush("orders", "third")

@@ -24,7 +24,8 @@ class Election(_native.CandidateBlock):
 
     Iterate over it with `for` or `async for`. Each iteration starts when this process is elected,
     and yields the leadership as a `Lease` or an `AsyncLease`. The leadership is released when the
-    iteration ends for any reason.
+    iteration ends for any reason. To end the loop after the running action, as at SIGTERM, call
+    `stop()`.
 
     If a framework owns the main loop, call `start()` to campaign in the background, and check
     `leadership` before each operation.
@@ -43,6 +44,7 @@ class Election(_native.CandidateBlock):
         self._last_lease: tuple[weakref.ref[Lease], _native.Lease] | None = None
         # The PID that called `start`, or that of a forked child that has already logged its warning.
         self._started_pid: int | None = None
+        self._loops = _Loops()
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if election:` would otherwise do the work on every host."""
@@ -62,13 +64,15 @@ class Election(_native.CandidateBlock):
             NotAcquiredError: The timeout expired. A `TakenError` names the current leader.
             StillHeldError: The previous leadership has not been released.
         """
-        lease = self._campaign(wait)
+        limit_ms = optional_milliseconds("wait", wait)
+        self._settle_last_lease()
+        lease = Lease(block_on(self._native.campaign(limit_ms)), self._request)
         self._last_lease = weakref.ref(lease), lease._native.clone_handle()
         lease._native.set_needs_release(True)
         return lease
 
-    def _campaign(self, wait: Duration | None = None) -> Lease:
-        limit_ms = optional_milliseconds("wait", wait)
+    def _settle_last_lease(self) -> None:
+        """Release the last result of `campaign` if the program has dropped it, or raise if it is still held."""
         if self._last_lease is not None:
             returned, native = self._last_lease
             if returned() is None and native.is_unreleased():
@@ -76,13 +80,16 @@ class Election(_native.CandidateBlock):
             elif native.is_unreleased():
                 # After a heartbeat timeout, the campaign itself would wait for this release.
                 raise StillHeldError(native.term)
-        return Lease(block_on(self._native.campaign(limit_ms)), self._request)
 
     def __iter__(self) -> Iterator[Lease]:
-        """Campaign repeatedly. Yield each leadership, and release it when its iteration ends."""
-        while True:
-            lease = self._campaign()
+        """Campaign until `stop()`. Yield each leadership, and release it when its iteration ends."""
+        while not self._loops.is_stopped:
+            self._settle_last_lease()
+            if (native := block_on(self._native.next())) is None:
+                return
+            lease = Lease(native, self._request)
             try:
+                self._loops.begin(lease)
                 # For deadlock detection, the loop body counts as the lease's `with` block.
                 lease._record_hold(sys._getframe())
                 yield lease
@@ -92,8 +99,8 @@ class Election(_native.CandidateBlock):
                 lease.__exit__(None, None, None)
 
     def __aiter__(self) -> AsyncIterator[AsyncLease]:
-        """Campaign repeatedly, like `__iter__`, and yield each leadership as an `AsyncLease`."""
-        return _AsyncLeaderships(self._native, self._request)
+        """Campaign until `stop()`, like `__iter__`, and yield each leadership as an `AsyncLease`."""
+        return _AsyncLeaderships(self._native, self._request, self._loops)
 
     def leader(self) -> Leader | None:
         """Return the leader as last seen by this process, or `None`.
@@ -153,8 +160,27 @@ class Election(_native.CandidateBlock):
         return None if native is None else Lease(native, self._request)
 
     def stop(self) -> None:
-        """Stop the background campaign, and release its leadership. Stop your work first."""
-        self._finish_exit(self._native.stop())
+        """Stop campaigning. Any thread or signal handler may call this.
+
+        After `start()`, the call ends the background campaign and releases its leadership, so stop
+        your work first.
+
+        Otherwise the call ends the loops over this election, also those that begin later, and does
+        not block. A standby's loop ends at once. A leader's leadership becomes false, and stays held
+        until the iteration ends, so the running action can finish. A task in
+        `async with leadership:` is cancelled, as at any handover. `campaign()` is not affected.
+
+        >>> election = voters.election("mailer")
+        >>> for leadership in election:
+        ...     while leadership:
+        ...         election.stop()                    # as by a handler for SIGTERM
+        ...         print("finished the action")
+        finished the action
+        """
+        if (stopping := self._native.stop()) is None:
+            self._loops.stop()
+            self._native.end_loops()
+        self._finish_exit(stopping)
 
     def _finish_exit(self, stopping: Pending[None] | None) -> None:
         """Wait for the stop that `stop` or the native `__exit__` has started."""
@@ -163,17 +189,38 @@ class Election(_native.CandidateBlock):
             block_on(stopping)
 
 
+class _Loops:
+    """Passes a stop on to the leadership of a running loop. It needs no lock, which a signal handler could not take."""
+
+    def __init__(self) -> None:
+        self.is_stopped = False
+        self._lease: weakref.ref[Lease | AsyncLease] | None = None
+
+    def begin(self, lease: Lease | AsyncLease) -> None:
+        self._lease = weakref.ref(lease)
+        if self.is_stopped:
+            self.stop()
+
+    def stop(self) -> None:
+        self.is_stopped = True
+        if self._lease is not None and (lease := self._lease()) is not None:
+            lease._native.give_up()
+
+
 class _AsyncLeaderships(AsyncIterator[AsyncLease]):
     """The iterator behind `async for`. An async generator would be finalized late, delaying the release."""
 
-    def __init__(self, native: _native.Election, request: _deadlocks.LeaseRequest) -> None:
-        self._native, self._request = native, request
+    def __init__(self, native: _native.Election, request: _deadlocks.LeaseRequest, loops: _Loops) -> None:
+        self._native, self._request, self._loops = native, request, loops
         self._lease: AsyncLease | None = None
 
     async def __anext__(self) -> AsyncLease:
         if self._lease is not None:
             await self._lease.release()
-        self._lease = AsyncLease(await await_result(self._native.campaign(None)), self._request)
+        if self._loops.is_stopped or (native := await await_result(self._native.next())) is None:
+            raise StopAsyncIteration
+        self._lease = AsyncLease(native, self._request)
+        self._loops.begin(self._lease)
         return self._lease
 
     def __del__(self) -> None:

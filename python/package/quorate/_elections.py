@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from collections.abc import AsyncIterator, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -40,6 +41,8 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
     def __init__(self, native: _native.Elections, request: _deadlocks.LeaseRequest) -> None:
         _green.register_log_hub()
         self._native, self._request = native, request
+        # The event loop whose tasks get the leaderships.
+        self._event_loop: asyncio.AbstractEventLoop | None = None
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if elections:` would otherwise do the work on every host."""
@@ -72,6 +75,7 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
 
     async def __anext__(self) -> AsyncLease:
         """Wait for the next leadership. The iteration ends when the set is stopped."""
+        self._event_loop = asyncio.get_running_loop()
         if (native := await await_result(self._native.next(None))) is None:
             raise StopAsyncIteration
         return AsyncLease(_keep_until_released(native), self._request._replace(names=(native.name,)))
@@ -109,13 +113,18 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
         return Events(block_on(self._native.events()), self)
 
     def stop(self) -> None:
-        """Hand over all elections. Any thread may call this.
+        """Hand over all elections. Any thread or signal handler may call this.
 
         Each leadership becomes false, and loops over the set end. The call returns when the program
         has released all leaderships, or after one TTL. Leaderships that it has not released by then
-        stay held.
+        stay held. In the event loop of an `async with` or `async for`, the call returns at once, so that
+        the tasks can finish.
         """
-        self._finish_exit(self._native.stop())
+        stopping = self._native.stop()
+        if stopping is not None and self._event_loop is not None and self._event_loop is asyncio._get_running_loop():
+            stopping.cancel()
+        else:
+            self._finish_exit(stopping)
 
     def __enter__(self) -> Elections:
         """Return the set, which is stopped when the block exits."""
@@ -128,6 +137,7 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
 
     async def __aenter__(self) -> Elections:
         """Return the set, which is stopped when the block exits."""
+        self._event_loop = asyncio.get_running_loop()
         return self
 
     async def __aexit__(self, *error: object) -> None:

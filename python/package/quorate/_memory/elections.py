@@ -24,6 +24,7 @@ class Election:
         self._background: Pending[Lease] | None = None
         #: Whether the background campaign waits for work that has missed its heartbeat.
         self._awaits_work = False
+        self._are_loops_ended = False
 
     def try_acquire(self) -> Lease:
         """Take the lease, or return `NOT_YET` if the name is held. Call this inside `State.change`."""
@@ -41,9 +42,12 @@ class Election:
         """Return whether this candidate has an unreleased leadership, even a lost one."""
         return self.lease is not None and self.lease.is_unreleased()
 
-    def campaign(self, wait: int | None) -> Pending[Lease]:
+    def _require_release(self) -> None:
         if self.lease is not None and self.has_lease():
             raise StillHeldError(self.lease.term)
+
+    def campaign(self, wait: int | None) -> Pending[Lease]:
+        self._require_release()
 
         def on_timeout() -> Lease:
             if (leader := self.leader()) is not None:
@@ -51,6 +55,14 @@ class Election:
             return self.try_acquire()
 
         return Pending(self._state, self.try_acquire, wait, on_timeout)
+
+    def next(self) -> Pending[Lease | None]:
+        self._require_release()
+        return Pending(self._state, lambda: None if self._are_loops_ended else self.try_acquire())
+
+    def end_loops(self) -> None:
+        with self._state.change():
+            self._are_loops_ended = True
 
     def start(self) -> None:
         with self._state.change():
@@ -76,7 +88,7 @@ class Election:
                 return None
             self._state.observers.remove(self._campaign_again)
             background.cancel()
-        return None if self.lease is None else self.lease.release()
+        return self._state.done(None) if self.lease is None else self.lease.release()
 
     def leader(self) -> LeaderFields | None:
         lease = self._state.holders.get(self.key)

@@ -5,6 +5,8 @@
 It needs two settings, such as REDIS_URL = "redis://localhost:6379" and HOLD_AT_LEAST = 30.
 """
 
+import signal
+
 import quorate
 from django.conf import settings
 from django.core.management.base import BaseCommand
@@ -20,6 +22,7 @@ class Command(BaseCommand):
         lock = quorate.Voters(settings.REDIS_URL).lock("send-invoices", wait=15, only_if_free=True, hold_at_least=hold)
         try:
             with lock as lease:
+                signal.signal(signal.SIGTERM, lambda *_: None)  # from here on, SIGTERM lets the job finish
                 self.stdout.write(f"sending in term {lease.term}")
         except quorate.TakenError as error:
             self.stdout.write(f"left to another host: {error.holder}")
