@@ -164,6 +164,14 @@ const DETAILS = new Map(Object.entries({
   'no-quorum': 'no majority responds',
 }));
 
+// Plain words for the reason why a leadership is in jeopardy, or lost.
+const ENDS = new Map(Object.entries({
+  lapsed: 'the leader could not renew its lease in time',
+  lost: 'the voters refused to renew the lease',
+  clock_diverged: "the leader's clocks disagreed",
+  clock_stood: "the leader's clocks stood still",
+}));
+
 const detail = ({ event, reason, term, leader }) => {
   if (event === 'leader-changed') return [`to ${term == null ? 'no known leader' : called({ identity: leader })}`, 'name'];
   const stop = event === 'jeopardy' ? 'the work must stop' : '';
