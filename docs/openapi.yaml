@@ -531,7 +531,10 @@ components:
       properties:
         error: { type: string, description: A message for people. }
         code:
-          description: A campaign without `waitMs` can get only the last three. `paused` is for campaigns, also after `quorate resign`.
+          description: |
+            A campaign without `waitMs` can get only the last three. `paused` is for campaigns, also after `quorate resign`.
+            `undecided` means that the wait ended although no live holder was seen. If it comes with a `holder`, that holder has let
+            its lease expire, as after a crash, and `retryInMs` says for how long this host still has to watch the lease.
           type: string
           enum: [locked, voters-missing, voters-started, undecided, paused, other-voters, other-format, other-trust-servers]
         holder: { $ref: "#/components/schemas/Leader" }

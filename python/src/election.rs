@@ -89,10 +89,13 @@ impl Candidate {
     /// The error for a campaign that timed out because another thread was using this candidate for the whole
     /// wait.
     fn timeout_error(&self, waited: Duration) -> Error {
-        let lock = self.observer.status().election;
-        match self.observer.leader() {
-            Some(leader) => Error::Locked { lock, holder: Some(Box::new(leader)) },
-            None => Error::Undecided { lock, waited },
+        let status = self.observer.status();
+        let lock = status.election;
+        let holder = status.leader.map(Box::new);
+        if status.voter.iter().any(|voter| voter.holds_leader) {
+            Error::Locked { lock, holder }
+        } else {
+            Error::Undecided { lock, waited, holder }
         }
     }
 }

@@ -39,8 +39,13 @@ pub fn to_exception(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
             exception(py, "VotersMissingError", (lock, missing, outage))
         }
         Error::VotersStarted { lock } => exception(py, "VotersStartedError", (lock, retry_in)),
-        Error::Undecided { lock, waited } => {
-            exception(py, "UndecidedError", (lock, waited.as_secs_f64(), retry_in))
+        Error::Undecided { lock, waited, holder } => {
+            let (identity, term, renewed_ago) = holder_fields(holder.map(|holder| *holder));
+            exception(
+                py,
+                "UndecidedError",
+                (lock, waited.as_secs_f64(), retry_in, identity, term, renewed_ago),
+            )
         }
         Error::Overloaded { ref lock, waited, .. } => {
             exception(py, "OverloadedError", (lock, waited.as_secs_f64(), error.to_string()))

@@ -261,6 +261,7 @@ def test_errors_and_voters_can_be_pickled(one_server: Servers) -> None:
         quorate.PausedError("a", "by somebody"),
         quorate.UndecidedError("a", 1.5),
         quorate.UndecidedError("a", 1.5, 9.5),
+        quorate.UndecidedError("a", 1.5, 9.5, "b", 3, 22.0),
         quorate.LeaseLostError("a", 3),
         quorate.StillHeldError(3),
         quorate.TakenError("a", "b", 3, limit=2),

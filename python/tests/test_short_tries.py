@@ -4,10 +4,12 @@ import json
 import logging
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
 import quorate
+import quorate.compat
 from conftest import Program, Servers, eventually
 
 #: The job ends with `os._exit`, so no cleanup runs after the error. Logging is not configured.
@@ -90,11 +92,29 @@ def test_crashed_remote_holder_gives_accurate_retry_in(three_servers: Servers, r
     crash(start(run_python, three_servers, "crashed elsewhere", 60, JOB_ON_OTHER_HOST, ttl=TTL))
     time.sleep(TTL + 0.3)
     first = try_once(run_python, three_servers, "crashed elsewhere")
-    assert (first["error"], first["holder"], first["log"]) == ("TakenError", "job", "")
+    assert (first["error"], first["holder"], first["log"]) == ("UndecidedError", "job", "")
     assert first["renewed_ago"] >= TTL and TTL / 2 < first["retry_in"] < TTL + 0.3
-    assert "last renewed" in first["text"] and "a retry can succeed in" in first["text"]
+    assert "may have crashed" in first["text"] and "try again on this host in" in first["text"]
     time.sleep(first["retry_in"] + 0.3)
     assert try_once(run_python, three_servers, "crashed elsewhere")["error"] is None
+
+
+def test_compat_returns_false_while_expired_holder_blocks_name(one_server: Servers, run_python: Run) -> None:
+    crash(start(run_python, one_server, "compat crashed", 60, JOB_ON_OTHER_HOST, ttl=8))
+    one_server[0].client.pexpire("quorate:{compat crashed}:lease", 0)
+    # The call gives up after 1.5 of its own TTLs, which is before it has watched the holder's record for 8 s.
+    assert quorate.compat.Redlock(one_server.voters(), retry_count=1).lock("compat crashed", 4000) is False
+
+
+def test_campaign_behind_another_thread_names_expired_holder(one_server: Servers, run_python: Run) -> None:
+    crash(start(run_python, one_server, "leader crashed", 60, JOB_ON_OTHER_HOST, ttl=TTL))
+    one_server[0].client.pexpire("quorate:{leader crashed}:lease", 0)
+    election = one_server.voters().election("leader crashed", ttl=TTL)
+    with ThreadPoolExecutor() as threads:
+        first = threads.submit(election.campaign, wait=5)
+        time.sleep(1)
+        errors = [threads.submit(election.campaign, wait=1).exception(), first.exception()]
+    assert [(type(error), getattr(error, "holder", None)) for error in errors] == [(quorate.UndecidedError, "job")] * 2
 
 
 def test_forced_wait_is_logged_once_by_default(new_servers: Callable[..., Servers], run_python: Run) -> None:

@@ -16,6 +16,7 @@ mod names;
 mod observing;
 mod overload;
 mod public_api;
+mod refused_locks;
 mod round_trips;
 mod sets;
 mod settings;

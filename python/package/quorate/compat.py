@@ -20,6 +20,7 @@ from .errors import (
     QuorateError,
     SettingError,
     TakenError,
+    UndecidedError,
     VotersMissingError,
 )
 
@@ -108,6 +109,10 @@ class Redlock:
             lease = self._acquire(name, ttl / 1000)
         except TakenError:
             return False
+        except UndecidedError as error:
+            if error.term is None:
+                raise
+            return False  # The lease of a crashed holder still blocks the name.
         except VotersMissingError as error:
             if error._outage == "mismatch":
                 raise OtherVotersError(str(error)) from None

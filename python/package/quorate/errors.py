@@ -104,6 +104,8 @@ class NotAcquiredError(QuorateError, TimeoutError):
 class TakenError(NotAcquiredError):
     """The lock or leadership has another holder, or its holder crashed and the lease has not expired.
 
+    Once the lease of a crashed holder has expired, the error is an `UndecidedError`.
+
     `holder`, `term` and `renewed_ago` are `None` while the lock passes to an earlier waiter, or if
     another kind of Redis lock holds the name. If the lock has a `limit`, all slots are held, and
     these attributes describe the first slot.
@@ -233,20 +235,46 @@ class PausedError(NotAcquiredError):
 
 
 class UndecidedError(NotAcquiredError):
-    """No holder was seen, but `wait` was too short to acquire the lease.
+    """No live holder was seen, but `wait` was too short to acquire the lease. Do not skip the work.
+
+    If the last holder has let its lease expire, as after a crash, a host must first watch that lease
+    for one TTL. `holder`, `term` and `renewed_ago` then describe that holder. Otherwise they are `None`.
 
     Attributes:
         waited: How long the call waited, in seconds.
+        holder: The last holder's identity.
+        term: The last holder's fencing token.
+        renewed_ago: The seconds since that holder's last renewal, or `None` if the servers do not
+            know.
     """
 
-    def __init__(self, name: str, waited: float, retry_in: float | None = None) -> None:
-        text = f"{_quoted(name)} was not acquired within {waited:g} s, although no holder was seen: wait longer"
-        retry = "" if retry_in is None else f". A retry can succeed in {_seconds(retry_in)}"
+    def __init__(
+        self,
+        name: str,
+        waited: float,
+        retry_in: float | None = None,
+        holder: str | None = None,
+        term: int | None = None,
+        renewed_ago: float | None = None,
+    ) -> None:
+        if term is None:
+            text = f"{_quoted(name)} was not acquired within {waited:g} s, although no holder was seen: wait longer"
+            retry = "" if retry_in is None else f". A retry can succeed in {_seconds(retry_in)}"
+        else:
+            renewed = "" if renewed_ago is None else f", last renewed {_seconds(renewed_ago)} ago"
+            text = (
+                f"{_quoted(name)} was not acquired, because its last holder {holder or 'without a name'} (term {term}"
+                f"{renewed}) has let the lease expire, and may have crashed: wait for longer than the TTL"
+            )
+            retry = "" if retry_in is None else f", or try again on this host in {_seconds(retry_in)}"
         super().__init__(name, text + retry, retry_in)
         self.waited = waited
+        self.holder = holder
+        self.term = term
+        self.renewed_ago = renewed_ago
 
     def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (self.name, self.waited, self.retry_in)
+        return type(self), (self.name, self.waited, self.retry_in, self.holder, self.term, self.renewed_ago)
 
 
 class OverloadedError(UndecidedError):
@@ -259,6 +287,7 @@ class OverloadedError(UndecidedError):
     def __init__(self, name: str, waited: float, text: str) -> None:
         NotAcquiredError.__init__(self, name, text)
         self.waited = waited
+        self.holder = self.term = self.renewed_ago = None
 
     def __reduce__(self) -> tuple[object, ...]:
         return type(self), (self.name, self.waited, str(self))

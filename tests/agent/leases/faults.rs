@@ -50,6 +50,23 @@ fn restarted_agent_waits_for_earlier_leases_to_expire() {
 }
 
 #[test]
+fn expired_lease_of_crashed_agent_is_undecided_and_names_holder() {
+    let voters = Voters::warmed_up(3, TTL);
+    let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
+    let lease = a.take(&lock());
+    a.agent.crash();
+    for server in &voters.servers {
+        server.command(&["PEXPIRE", "quorate:{orders}:lease", "0"]).unwrap();
+    }
+    let refused = b.try_take(&json!({ "name": "orders", "onlyIfFree": true }));
+    assert_eq!(refused.refusal(), (409, "undecided"));
+    let holder = &refused.body["holder"];
+    assert_eq!((&holder["identity"], &holder["term"]), (&json!("a"), &json!(lease.term)));
+    assert!(refused.body["retryInMs"].as_u64() > Some(0), "{}", refused.text);
+    assert_eq!((b.failures("undecided"), b.failures("locked")), (1, 0));
+}
+
+#[test]
 fn frozen_client_loses_lease_despite_late_keep_response() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let a = Host::new("a", &voters, SHORT_TTL);

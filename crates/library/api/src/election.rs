@@ -451,7 +451,7 @@ impl SharedElection {
         let mut has_pending_voter = false;
         let error = if has_no_responses && waited < self.try_acquire_timeout / TRY_LOCK_ROUND_TRIPS {
             // The caller's time limit was too short for any response.
-            Error::Undecided { lock, waited }
+            Error::Undecided { lock, waited, holder: None }
         } else if !view.has_quorum() {
             let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| NO_RESPONSE_YET.to_owned());
             // If the failed voters alone prevent a quorum, do not report a voter whose response is still
@@ -465,6 +465,13 @@ impl SharedElection {
             Error::VotersMissing { lock, missing }
         } else if !view.has_leader(now.at) && view.is_reserved(now.at) {
             Error::Reserved { lock }
+        } else if holder.is_some() && view.has_expired_holder(now.at) {
+            // Another kind of Redis lock may have taken the key since the lease expired.
+            if view.is_taken() {
+                Error::Locked { lock, holder: None }
+            } else {
+                Error::Undecided { lock, waited, holder }
+            }
         } else if holder.is_some() || view.is_taken() {
             Error::Locked { lock, holder }
         } else if !view.has_eligible_quorum() {
@@ -472,7 +479,7 @@ impl SharedElection {
         } else if self.control.progress().borrow().is_queued {
             Error::Locked { lock, holder: None }
         } else {
-            Error::Undecided { lock, waited }
+            Error::Undecided { lock, waited, holder: None }
         };
 
         let outage = match &error {

@@ -97,7 +97,8 @@ pub enum Error {
         /// This program's trust mode.
         ours: TrustServers,
     },
-    /// Somebody else has the lock, or leads the election.
+    /// Somebody else has the lock, or leads the election. A holder that has crashed counts until its lease has
+    /// expired at the voters, and then causes [`Error::Undecided`].
     #[error("{lock} is locked{}", holder.as_deref().map_or_else(String::new, describe_holder))]
     Locked {
         /// The name of the lock or the election.
@@ -148,13 +149,16 @@ pub enum Error {
         /// The lock's name.
         lock: String,
     },
-    /// The time limit passed before the lock was taken or another holder was seen.
-    #[error("{lock} was not locked within {waited:?}, and no holder was seen: wait longer")]
+    /// The time limit passed before the lock was taken or a live holder was seen. Nobody is known to do the work.
+    #[error("{lock} was not locked{}", describe_undecided(*waited, holder.as_deref()))]
     Undecided {
         /// The lock's name.
         lock: String,
         /// The time limit that has passed.
         waited: Duration,
+        /// The last holder, if its lease has expired at the voters without a release, as after a crash. A host has
+        /// to watch such a lease for one TTL before it can take the lock.
+        holder: Option<Box<Leader>>,
     },
     /// This program asks for more locks than it can handle. The error says nothing about the name or the
     /// voters.
@@ -213,7 +217,10 @@ impl fmt::Display for NotAcquired {
                 "{lock} cannot be locked yet, because the voters have just been started or have lost their data: \
                  a try can succeed in {wait}"
             ),
-            (error @ (Error::Locked { holder: None, .. } | Error::Undecided { .. }), Some(wait)) => {
+            (
+                error @ (Error::Locked { holder: None, .. } | Error::Undecided { holder: None, .. }),
+                Some(wait),
+            ) => {
                 write!(f, "{error}; a try can succeed in {wait}")
             }
             (error, _) => error.fmt(f),
@@ -291,6 +298,19 @@ fn describe_holder(holder: &Leader) -> String {
         holder.term,
         renewed.unwrap_or_default(),
         retry.unwrap_or_default()
+    )
+}
+
+fn describe_undecided(waited: Duration, holder: Option<&Leader>) -> String {
+    let Some(Leader { identity, term, renewed_ago, retry_in, .. }) = holder else {
+        return format!(" within {waited:?}, and no holder was seen: wait longer");
+    };
+    let identity = identity.as_deref().unwrap_or("somebody unknown");
+    let renewed = renewed_ago.map_or_default(|ago| format!(", last renewed {} ago", seconds(ago)));
+    let retry = retry_in.map_or_default(|wait| format!(", or try again on this host in {}", seconds(wait)));
+    format!(
+        ", because its last holder {identity} (term {term}{renewed}) has let the lease expire, and may have \
+         crashed: wait for longer than the TTL{retry}"
     )
 }
 

@@ -190,7 +190,8 @@ impl LockBuilder {
     /// A try takes a few round trips, or a fifth of the TTL if voters do not respond. It takes longer if this
     /// program is still releasing the name, is short of CPU time or asks for thousands of locks at once. The time between tries counts as
     /// waiting: the lock of a crashed process is free one TTL after the crash on the same host, and one TTL
-    /// after the first try on another host.
+    /// after the first try on another host. A try that finds an expired lease before then returns
+    /// [`Error::Undecided`], and not [`Error::Locked`].
     ///
     /// With a limit of [`wait`](Self::wait) the try waits up to that limit for voters, and for a crashed
     /// holder whose lease has expired.

@@ -27,7 +27,7 @@ pub(super) fn may_be_due_to_load(node: &Node, refused: &NotAcquired) -> bool {
 fn undecided_lock_name(refused: &NotAcquired) -> Option<&str> {
     match &refused.error {
         Error::VotersMissing { .. } if !refused.has_pending_voter => None,
-        Error::VotersMissing { lock, .. } | Error::Undecided { lock, .. } => Some(lock),
+        Error::VotersMissing { lock, .. } | Error::Undecided { lock, holder: None, .. } => Some(lock),
         _ => None,
     }
 }

@@ -27,11 +27,11 @@ pub struct Leader {
     pub address: Option<String>,
     /// The leadership's term, which serves as a fencing token.
     pub term: Term,
-    /// How long ago the holder last renewed its lease, if the voters know. Set only in `Error::Locked`.
+    /// How long ago the holder last renewed its lease, if the voters know. Set only in errors.
     #[serde(skip)]
     pub renewed_ago: Option<Duration>,
     /// How long until a retry on this host can succeed, unless the lease is renewed or released first. Set
-    /// only in `Error::Locked`.
+    /// only in errors.
     #[serde(skip)]
     pub retry_in: Option<Duration>,
     /// The leader's member id, if it takes part in a set of elections.

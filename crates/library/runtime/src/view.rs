@@ -347,6 +347,14 @@ impl ElectionView {
         self.list().can_block_quorum(self.observations().voters_held_by_others())
     }
 
+    /// Whether the last holder has let its lease expire at the voters without a release, as after a crash.
+    /// [`Self::leader`] names that holder until this candidate has watched its record for a TTL.
+    #[must_use]
+    pub fn has_expired_holder(&self, now: Moment) -> bool {
+        // A leader's last polls are from before its election.
+        !self.holds(now) && self.observations().shows_expired_holder(self.list())
+    }
+
     /// Whether a voter shows that the name is held on the former server of its address.
     #[must_use]
     pub fn is_reserved(&self, now: Moment) -> bool {

@@ -288,7 +288,9 @@ impl Shared {
                 Some(earlier) => tokio::time::timeout(timeout, earlier.wait_until_released())
                     .await
                     .map_err(|_| Error::Locked { lock, holder: None })?,
-                None if timeout.is_zero() => return Err(Error::Undecided { lock, waited: elapsed() }.into()),
+                None if timeout.is_zero() => {
+                    return Err(Error::Undecided { lock, waited: elapsed(), holder: None }.into());
+                }
                 None => {}
             }
             wait = left();

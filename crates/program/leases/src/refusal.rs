@@ -15,7 +15,7 @@ pub(super) struct Refusal {
     status: StatusCode,
     /// The kind of failure to count in the metrics, if any.
     pub(super) failure: Option<LeaseFailure>,
-    /// The holder of each slot, if the request was refused because others hold the lease.
+    /// The holder of each slot, if the request was refused because others hold the lease, or have let it expire.
     pub(super) holders: Vec<Option<Leader>>,
     body: Map<String, Value>,
 }
@@ -50,15 +50,14 @@ impl Refusal {
 
 impl From<NotAcquired> for Refusal {
     fn from(refused: NotAcquired) -> Self {
+        let field = |holder: Option<&Leader>| holder.map(|holder| ("holder", json!(holder)));
         let (failure, holders) = match &refused.error {
-            Error::Locked { holder, .. } => {
-                (LeaseFailure::Locked, holder.as_ref().map(|holder| ("holder", json!(holder))))
-            }
+            Error::Locked { holder, .. } => (LeaseFailure::Locked, field(holder.as_deref())),
             Error::AllLocked { holders, .. } => (LeaseFailure::Locked, Some(("holders", json!(holders)))),
             Error::Reserved { .. } => (LeaseFailure::Locked, None),
             Error::VotersMissing { .. } => (LeaseFailure::VotersMissing, None),
             Error::VotersStarted { .. } => (LeaseFailure::VotersStarted, None),
-            Error::Undecided { .. } => (LeaseFailure::Undecided, None),
+            Error::Undecided { holder, .. } => (LeaseFailure::Undecided, field(holder.as_deref())),
             Error::Paused { .. } => (LeaseFailure::Paused, None),
             Error::Overloaded { .. } => (LeaseFailure::TooManyWaiting, None),
             Error::OtherVoters { .. } => (LeaseFailure::OtherVoters, None),
@@ -75,7 +74,9 @@ impl From<NotAcquired> for Refusal {
         let retry_in = refused.retry_in.map(|wait| ("retryInMs", whole_ms(wait).into()));
         refusal.body.extend(holders.into_iter().chain(retry_in).map(|(key, value)| (key.to_owned(), value)));
         refusal.holders = match refused.error {
-            Error::Locked { holder, .. } => vec![holder.map(|holder| *holder)],
+            Error::Locked { holder, .. } | Error::Undecided { holder, .. } => {
+                vec![holder.map(|holder| *holder)]
+            }
             Error::Reserved { .. } => vec![None],
             Error::AllLocked { holders, .. } => holders,
             _ => Vec::new(),

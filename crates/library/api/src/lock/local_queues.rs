@@ -81,8 +81,10 @@ impl LocalQueues {
             None => Box::pin(election.campaign_with_warning()).await.map_err(NotAcquired::from),
         };
         let taken = taken.map_err(|refused| match refused.error {
-            Error::Undecided { .. } | Error::VotersMissing { .. } => waiter.refusal(wait.unwrap_or_default()),
-            _ => refused,
+            Error::Undecided { holder: None, .. } | Error::VotersMissing { .. } => {
+                waiter.refusal(wait.unwrap_or_default())
+            }
+            _ => with_waited(refused, wait.unwrap_or_default()),
         });
 
         if waiter.with_queue(|queue| queue.waiters > 1) {
@@ -123,9 +125,18 @@ impl Waiter<'_> {
         let head_refusal =
             head_refusal.filter(|refused| !(is_new && matches!(refused.error, Error::VotersMissing { .. })));
         let mut known = head_refusal.into_iter().chain(last.map(|last| *last));
-        let decided = known.find(|refused| !matches!(refused.error, Error::Undecided { .. }));
-        decided.unwrap_or_else(|| Error::Undecided { lock: self.key.1.clone(), waited }.into())
+        let decided = known.find(|refused| !matches!(refused.error, Error::Undecided { holder: None, .. }));
+        let undecided = || Error::Undecided { lock: self.key.1.clone(), waited, holder: None }.into();
+        decided.map_or_else(undecided, |refused| with_waited(refused, waited))
     }
+}
+
+/// Puts a waiter's own time into an error that has the time of a candidate, which starts only at the head of the queue.
+fn with_waited(mut refused: NotAcquired, own: Duration) -> NotAcquired {
+    if let Error::Undecided { waited, .. } = &mut refused.error {
+        *waited = own;
+    }
+    refused
 }
 
 impl Drop for Waiter<'_> {

@@ -177,14 +177,16 @@ impl LocksBuilder {
             };
 
             locks.release().await;
-            if matches!(lost, Err(NotAcquired { error: Error::Locked { .. }, .. })) {
+            if let Err(NotAcquired { error, .. }) = &lost
+                && matches!(error, Error::Locked { .. } | Error::Undecided { holder: Some(_), .. })
+            {
                 look_ahead.store_wait_time_once().await;
             }
 
             let lock = lost?;
             let waited = clock::now().at.leader_elapsed(started_at);
             if is_try_lock(if_held, self.each.wait) || self.each.wait.is_some_and(|limit| waited >= limit) {
-                return Err(Error::Undecided { lock, waited }.into());
+                return Err(Error::Undecided { lock, waited, holder: None }.into());
             }
         }
     }

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use futures_util::future::join_all;
 use quorate_api::{Error, NotAcquired};
 use quorate_sim::workloads::cron::{Job, exec_once};
 
@@ -44,7 +45,7 @@ fn lock_attempt_after_holder_crash_on_other_host_reports_retry_time() {
         sleep(TTL + SECOND).await;
         let refused = try_once(world, ACCOUNTS[0], TTL).await.unwrap_err();
         let retry_in = refused.retry_in.unwrap();
-        let Error::Locked { holder: Some(holder), .. } = &refused.error else { unreachable!("{refused}") };
+        let Error::Undecided { holder: Some(holder), .. } = &refused.error else { unreachable!("{refused}") };
         assert_eq!((holder.identity.as_deref(), holder.retry_in), (Some("host-1"), Some(retry_in)));
         assert!(holder.renewed_ago.unwrap() >= TTL && retry_in < TTL + TTL / 50, "{refused}");
         sleep(retry_in.saturating_sub(SECOND)).await;
@@ -81,7 +82,7 @@ fn retry_reports_new_retry_time_if_needed_voter_stays_silent() {
         sleep(try_once(world, ACCOUNTS[0], TTL).await.unwrap_err().retry_in.unwrap() + 100 * MS).await;
         break_links(world, links(TRY_HOST, 1), LinkFault::Partition, NEVER);
         let refused = try_once(world, ACCOUNTS[0], TTL).await.unwrap_err();
-        assert!(matches!(refused.error, Error::Locked { holder: Some(_), .. }), "{refused}");
+        assert!(matches!(refused.error, Error::Undecided { holder: Some(_), .. }), "{refused}");
         sleep(refused.retry_in.unwrap() + 100 * MS).await;
         try_once(world, ACCOUNTS[0], TTL).await.unwrap();
     });
@@ -89,13 +90,63 @@ fn retry_reports_new_retry_time_if_needed_voter_stays_silent() {
 
 #[test]
 fn second_lock_all_attempt_succeeds_after_holder_crash_on_other_host() {
+    for has_expired in [false, true] {
+        run(async |world| {
+            let try_all =
+                async |process: Arc<Process>| connect(&process).lock_all(ACCOUNTS).try_take().await.map(drop);
+            crash_while_holding(world, 0..5).await;
+            sleep(if has_expired { TTL + SECOND } else { Duration::ZERO }).await;
+            match result_of(world, TRY_HOST, try_all).await {
+                Err(Error::Locked { .. }) if !has_expired => {}
+                Err(Error::Undecided { holder: Some(_), .. }) if has_expired => {}
+                other => unreachable!("{other:?}"),
+            }
+            sleep(TTL + TTL / 20).await;
+            result_of(world, TRY_HOST, try_all).await.unwrap();
+        });
+    }
+}
+
+/// The waiters give up behind the head of their local queue, at its head, and just after they have moved up.
+#[test]
+fn local_waiters_learn_expired_holder_and_retry_time() {
     run(async |world| {
-        let try_all =
-            async |process: Arc<Process>| connect(&process).lock_all(ACCOUNTS).try_take().await.map(drop);
-        crash_while_holding(world, 0..5).await;
-        assert!(matches!(result_of(world, TRY_HOST, try_all).await, Err(Error::Locked { .. })));
-        sleep(TTL + TTL / 20).await;
-        result_of(world, TRY_HOST, try_all).await.unwrap();
+        crash_while_holding(world, 0..1).await;
+        sleep(TTL + SECOND).await;
+        result_of(world, TRY_HOST, async |process| {
+            let voters = connect(&process);
+            let limits = [2 * SECOND, SECOND, 2 * SECOND + MS, 3 * SECOND];
+            let waits = limits.map(|limit| voters.lock(ACCOUNTS[0]).wait(limit).take_explained());
+            for (limit, result) in limits.into_iter().zip(join_all(waits).await) {
+                let refused = result.unwrap_err();
+                let Error::Undecided { holder: Some(holder), waited, .. } = &refused.error else {
+                    unreachable!("{limit:?}: {refused}")
+                };
+                assert_eq!((holder.identity.as_deref(), *waited), (Some("host-1"), limit));
+                assert!((refused.retry_in.unwrap() + limit).abs_diff(TTL) < TTL / 20, "{limit:?}: {refused}");
+            }
+        })
+        .await;
+    });
+}
+
+/// The new holder's last polls still show the expired lease.
+#[test]
+fn local_waiter_finds_lock_taken_once_its_neighbour_has_replaced_crashed_holder() {
+    run(async |world| {
+        crash_while_holding(world, 0..1).await;
+        sleep(TTL + SECOND).await;
+        result_of(world, TRY_HOST, async |process| {
+            let voters = connect(&process);
+            let waits =
+                [2 * TTL; 2].map(|limit| voters.lock(ACCOUNTS[0]).identity("next").wait(limit).take());
+            let results = join_all(waits).await;
+            let [Ok(_), Err(Error::Locked { holder: Some(holder), .. })] = &results[..] else {
+                unreachable!("{results:?}")
+            };
+            assert_eq!(holder.identity.as_deref(), Some("next"));
+        })
+        .await;
     });
 }
 
