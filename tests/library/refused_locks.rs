@@ -1,10 +1,12 @@
 //! Locks that are refused although nobody works: the holder has crashed, or the server forbids the name.
 
-use quorate::{Error, NotAcquired};
-use quorate_local_redis::LocalServer;
-use quorate_testkit::candidate::{Launch, Voters as Servers, eventually};
+use std::time::Duration;
 
-use crate::{LONG_TTL, block_on, connect, with_timeout};
+use quorate::{Error, NotAcquired, Voters};
+use quorate_local_redis::LocalServer;
+use quorate_testkit::candidate::{Launch, Voters as Servers, boot_time, eventually, since};
+
+use crate::{LONG_TTL, TTL, block_on, connect, with_timeout};
 
 const LEASE_KEY: &str = "quorate:{orders}:lease";
 
@@ -75,5 +77,38 @@ fn slot_with_expired_holder_does_not_count_as_locked() {
         let second = with_timeout(slots.clone().try_take()).await.unwrap();
         assert_eq!(second.slot(), 1);
         assert_names_expired_holder(&slots.try_take_explained().await.unwrap_err());
+    });
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn forbidden_lock_stops_sending_requests() {
+    let servers = Servers::warmed_up(1, TTL);
+    let server = &servers.servers[0];
+    let user = "ACL SETUSER shop on >secret ~quorate:memory* ~quorate:check* ~quorate:unchecked ~quorate:{shop* \
+                &quorate:* +@all";
+    server.command(&user.split_whitespace().collect::<Vec<_>>()).unwrap();
+    let refusals = || {
+        let statistics = server.command(&["INFO", "errorstats"]).unwrap();
+        statistics.lines().find(|line| line.contains("NOPERM")).map(str::to_owned)
+    };
+
+    block_on(async {
+        let voters = Voters::from_url(server.url().replace("//", "//shop:secret@")).unwrap();
+        let allowed = voters.lock("shop-1").ttl(TTL);
+        // After a first lock, the next one begins with a grant, which has to be released if it fails.
+        with_timeout(allowed.clone().take()).await.unwrap().release().await;
+        voters.lock("billing-1").ttl(TTL).wait(Duration::from_secs(1)).take().await.unwrap_err();
+        assert!(refusals().is_some());
+
+        let mut last_change = (refusals(), boot_time());
+        eventually("the server has refused nothing for a TTL", || {
+            let count = refusals();
+            if count != last_change.0 {
+                last_change = (count, boot_time());
+            }
+            since(last_change.1) > TTL
+        });
+        with_timeout(allowed.take()).await.unwrap().release().await;
     });
 }

@@ -4,6 +4,9 @@
 //! A voter that has missed a release keeps the former holder's ballot, however old. The next candidate must
 //! then watch that ballot for a whole TTL before the voter grants the lease again. A late or repeated release
 //! does no harm.
+//!
+//! A voter may refuse one name for ever, such as a name that the user has no right to. Such a release is dropped
+//! after its TTL.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
@@ -14,7 +17,7 @@ use quorate_host::{clock, task};
 use quorate_proto::{Ballot, Moment, Operation, VoterResponse};
 use tokio::sync::oneshot;
 
-use super::{Scope, Voter, lock};
+use super::{Scope, Voter, VoterError, lock};
 
 /// The maximum number of pending releases per voter. Beyond it, the oldest release is dropped, because its
 /// lease expires soonest.
@@ -101,6 +104,10 @@ impl PendingRelease {
         let reply =
             voter.for_prefix(&self.key_prefix).send_request(&self.scope, &request, "", self.timeout).await;
         let is_missed = matches!(reply.response, VoterResponse::Silent | VoterResponse::Replica);
+        let is_refused = reply.error.as_ref().is_some_and(VoterError::may_affect_only_one_election);
+        if is_missed && is_refused && self.expires.is_at_or_before(reply.received) {
+            return true;
+        }
         if is_missed {
             lock(&voter.root.release_retries).push(self);
         } else {

@@ -323,8 +323,8 @@ impl Voter {
     }
 
     /// Retries a release in the background until the voter acknowledges it. Retries continue for `ttl`, and
-    /// after that as long as the program holds a handle to this voter. The returned receiver reports the
-    /// acknowledgement, and may be dropped.
+    /// after that as long as the program holds a handle to this voter, unless the voter refuses only this name.
+    /// The returned receiver reports the acknowledgement, and may be dropped.
     ///
     /// Must be called inside a tokio runtime.
     #[must_use]
