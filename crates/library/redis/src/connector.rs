@@ -12,7 +12,7 @@ use super::error::{Cause, VoterError, VoterErrorKind};
 use super::group::{MemberInfo, PrimaryLocator, ask_node, own_id};
 use super::login::{Authenticator, PushHandler};
 use super::settings::{Address, Group};
-use super::transport::{Dialer, first_success};
+use super::transport::{ConnectTimeouts, Dialer, first_success};
 use super::voter_connection::VoterConnection;
 use super::{Secret, VoterSettings, lock};
 
@@ -162,20 +162,19 @@ impl Connector {
     }
 
     /// Opens a connection that is ready for requests. If the voter has Sentinels or cluster nodes, first asks
-    /// them for the primary, within `timeout`.
+    /// them for the primary, within the request's timeout.
     pub(super) async fn connect(
         &self,
-        timeout: Duration,
-        command_timeout: Duration,
+        timeouts: ConnectTimeouts,
         on_push: &PushHandler,
     ) -> Result<Arc<VoterConnection>, VoterError> {
         let Some(members) = self.kind.members() else {
             let address = &self.settings.endpoint.address;
-            let logged_in = self.log_in(address, &PrimaryInfo::default(), command_timeout, on_push).await?;
+            let logged_in = self.log_in(address, &PrimaryInfo::default(), timeouts, on_push).await?;
             return self.make_ready(logged_in).await;
         };
 
-        let named = members.find(timeout).await.inspect_err(|error| {
+        let named = members.find(timeouts.request).await.inspect_err(|error| {
             if error.has_cause(Cause::Standalone)
                 && !matches!(self.settings.endpoint.address, Address::Group(_))
             {
@@ -185,7 +184,7 @@ impl Connector {
         self.dialer.record_connect_progress();
 
         let primary_info = PrimaryInfo::new(&named, &members.group, members.key_prefix.clone());
-        let opened = match self.log_in_at_primary(&named, &primary_info, command_timeout, on_push).await {
+        let opened = match self.log_in_at_primary(&named, &primary_info, timeouts, on_push).await {
             Ok(logged_in) => self.make_ready(logged_in).await,
             Err(error) => Err(error),
         };
@@ -197,7 +196,7 @@ impl Connector {
     pub(super) async fn log_in_anew(
         &self,
         key_prefix: &str,
-        command_timeout: Duration,
+        timeouts: ConnectTimeouts,
         on_push: &PushHandler,
     ) -> Result<LoggedIn, VoterError> {
         let configured = &self.settings.endpoint.address;
@@ -205,9 +204,8 @@ impl Connector {
             Address::Group(group) => (group.members().collect(), false),
             _ => (vec![configured.clone()], true),
         };
-        let greet =
-            |address| async move { Ok((self.greet(&address, command_timeout, on_push).await?, address)) };
-        let (first, address) = first_success(addresses.into_iter().map(greet).collect()).await?;
+        let greet = |address| async move { Ok((self.greet(&address, timeouts, on_push).await?, address)) };
+        let (first, address) = first_success(addresses.into_iter().map(greet).collect(), timeouts).await?;
 
         let group = match (first.mode.as_str(), Group::from_cluster_address(configured)) {
             ("standalone", _) if may_be_standalone => {
@@ -221,7 +219,7 @@ impl Connector {
         if named.is_from_primary() {
             return self.select(first, primary_info).await;
         }
-        self.log_in_at_primary(&named, &primary_info, command_timeout, on_push).await
+        self.log_in_at_primary(&named, &primary_info, timeouts, on_push).await
     }
 
     /// Logs in to the primary that a Sentinel or cluster node has named.
@@ -229,20 +227,20 @@ impl Connector {
         &self,
         named: &MemberInfo,
         primary_info: &PrimaryInfo,
-        command_timeout: Duration,
+        timeouts: ConnectTimeouts,
         on_push: &PushHandler,
     ) -> Result<LoggedIn, VoterError> {
         // A node may list an outdated address for itself, so first try the address at which it responded.
         // `log_in` checks the node's ID.
         if let Some(address) = named.queried_address.as_ref().filter(|address| **address != named.address)
-            && let Ok(logged_in) = self.log_in(address, primary_info, command_timeout, on_push).await
+            && let Ok(logged_in) = self.log_in(address, primary_info, timeouts, on_push).await
         {
             return Ok(logged_in);
         }
 
-        match (self.log_in(&named.address, primary_info, command_timeout, on_push).await, &named.ip_address) {
+        match (self.log_in(&named.address, primary_info, timeouts, on_push).await, &named.ip_address) {
             (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
-                self.log_in(address, primary_info, command_timeout, on_push).await
+                self.log_in(address, primary_info, timeouts, on_push).await
             }
             (logged_in, _) => logged_in,
         }
@@ -253,10 +251,10 @@ impl Connector {
         &self,
         address: &Address,
         primary_info: &PrimaryInfo,
-        command_timeout: Duration,
+        timeouts: ConnectTimeouts,
         on_push: &PushHandler,
     ) -> Result<LoggedIn, VoterError> {
-        let logged_in = self.greet(address, command_timeout, on_push).await?;
+        let logged_in = self.greet(address, timeouts, on_push).await?;
         let LoggedIn { connection, mode, .. } = &logged_in;
         if mode != self.kind.mode(primary_info) {
             if matches!(self.kind, ServerKind::Standalone) && mode == "cluster" {
@@ -283,13 +281,11 @@ impl Connector {
     async fn greet(
         &self,
         address: &Address,
-        command_timeout: Duration,
+        timeouts: ConnectTimeouts,
         on_push: &PushHandler,
     ) -> Result<LoggedIn, VoterError> {
-        let (mut connection, password) = self
-            .authenticator
-            .log_in(&self.settings, &self.dialer, address, command_timeout, on_push)
-            .await?;
+        let (mut connection, password) =
+            self.authenticator.log_in(&self.settings, &self.dialer, address, timeouts, on_push).await?;
         self.dialer.record_connect_progress();
 
         let mode = connection.hello().await?;

@@ -9,7 +9,7 @@ use quorate_host::task;
 use super::error::{VoterError, VoterErrorKind};
 use super::secret::Secret;
 use super::settings::{Address, PasswordSource, Passwords, read_secret};
-use super::transport::{self, Dialer};
+use super::transport::{self, ConnectTimeouts, Dialer};
 use super::voter_connection::{Login, VoterConnection};
 use super::{VoterSettings, lock};
 
@@ -47,7 +47,7 @@ impl Authenticator {
         settings: &VoterSettings,
         dialer: &Dialer,
         address: &Address,
-        command_timeout: Duration,
+        timeouts: ConnectTimeouts,
         on_push: &PushHandler,
     ) -> Result<(VoterConnection, Option<Secret>), VoterError> {
         let credentials = &settings.credentials;
@@ -59,7 +59,7 @@ impl Authenticator {
         let mut passwords = current.into_iter().chain(previous);
         let mut password = passwords.next();
         loop {
-            let stream = transport::dial(address, dialer).await?;
+            let stream = transport::dial(address, dialer, timeouts).await?;
             let login = Login {
                 username: credentials.username.as_deref(),
                 password: password.as_ref(),
@@ -68,7 +68,7 @@ impl Authenticator {
 
             let on_push = Arc::clone(on_push);
             let on_message = move |channel: &[u8], message: &[u8]| on_push(channel, message);
-            match VoterConnection::open(stream, login, command_timeout, on_message).await {
+            match VoterConnection::open(stream, login, timeouts.command, on_message).await {
                 Err(error) if error.kind == VoterErrorKind::WrongPass => match passwords.next() {
                     Some(previous) => password = Some(previous),
                     None if password.as_ref().is_some_and(Secret::has_surrounding_whitespace) => {

@@ -30,8 +30,10 @@ const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// The most bytes that are read between two writes: enough for the responses to five request queues, each
 /// with its maximum of requests in flight.
 const MAX_READ_BYTES_BETWEEN_WRITES: usize = 8 * MAX_RESPONSE_BYTES;
-/// How long an address is tried alone before the next one is tried, too, as RFC 8305 recommends.
-const NEXT_ADDRESS_DELAY: Duration = Duration::from_millis(250);
+/// The longest time for which an address is tried alone before the next one is tried, too, as RFC 8305 recommends.
+const MAX_NEXT_ADDRESS_DELAY: Duration = Duration::from_millis(250);
+/// The shortest such time. An address that works usually accepts sooner, so that no second connection is opened.
+const MIN_NEXT_ADDRESS_DELAY: Duration = Duration::from_millis(50);
 /// The advice for a connection that is closed early, as a TLS server does after a plaintext request.
 const CLOSED_EARLY_ADVICE: &str = "closed before the first response: a server with TLS needs the scheme rediss://, or a proxy may have no server behind it";
 /// The advice for an unanswered TLS handshake. A plaintext server stays silent, because it waits for the end
@@ -42,6 +44,22 @@ const HANDSHAKE_TIMEOUT_ADVICE: &str =
 pub(super) type Stream = ReadLimited<Box<dyn net::Stream>>;
 
 type ResolveResult = Result<Vec<SocketAddr>, VoterError>;
+
+/// The timeouts with which a connection is opened.
+#[derive(Clone, Copy)]
+pub(super) struct ConnectTimeouts {
+    /// The timeout of the requests that wait for the connection.
+    pub(super) request: Duration,
+    /// The timeout of the connection's own commands, such as a subscription.
+    pub(super) command: Duration,
+}
+
+impl ConnectTimeouts {
+    /// How long an address is tried alone. The other half of the request's timeout is left for the next address.
+    fn next_address_delay(self) -> Duration {
+        (self.request / 2).clamp(MIN_NEXT_ADDRESS_DELAY, MAX_NEXT_ADDRESS_DELAY)
+    }
+}
 
 /// Resolves one host name, with one look-up at a time.
 ///
@@ -192,7 +210,12 @@ impl Dialer {
         }
     }
 
-    async fn connect(&self, host: &str, port: u16) -> Result<Box<dyn net::Stream>, VoterError> {
+    async fn connect(
+        &self,
+        host: &str,
+        port: u16,
+        timeouts: ConnectTimeouts,
+    ) -> Result<Box<dyn net::Stream>, VoterError> {
         let addresses = self.resolver.resolve(host, port).await?;
         let has_several = addresses.len() > 1;
         let prefers_last = self.prefers_last_address.load(Ordering::Relaxed);
@@ -201,7 +224,7 @@ impl Dialer {
             let socket = net::connect(address).await.map_err(|error| VoterError::from_io_error(&error))?;
             Ok((address, socket))
         };
-        let (address, socket) = first_success(addresses.into_iter().map(connect).collect()).await?;
+        let (address, socket) = first_success(addresses.into_iter().map(connect).collect(), timeouts).await?;
         if has_several {
             *crate::lock(&self.last_address) = Some(address);
         }
@@ -212,7 +235,11 @@ impl Dialer {
 }
 
 /// Opens a stream to a voter.
-pub(super) async fn dial(address: &Address, dialer: &Dialer) -> Result<Stream, VoterError> {
+pub(super) async fn dial(
+    address: &Address,
+    dialer: &Dialer,
+    timeouts: ConnectTimeouts,
+) -> Result<Stream, VoterError> {
     dialer.is_connected.store(false, Ordering::Relaxed);
     dialer.is_tls.store(address.tls().is_some(), Ordering::Relaxed);
     let stream: Box<dyn net::Stream> = match address {
@@ -220,11 +247,11 @@ pub(super) async fn dial(address: &Address, dialer: &Dialer) -> Result<Stream, V
             Box::new(UnixStream::connect(path).await.map_err(|error| VoterError::from_io_error(&error))?)
         }
         Address::Group(_) => return Err(VoterError::new(VoterErrorKind::Cluster)),
-        Address::Tcp { host, port } => dialer.connect(host, *port).await?,
+        Address::Tcp { host, port } => dialer.connect(host, *port, timeouts).await?,
         Address::Tls { host, port, tls } => {
             let config = tls::client_config(tls).await?;
             let name = tls::server_name(tls, host)?;
-            let socket = dialer.connect(host, *port).await?;
+            let socket = dialer.connect(host, *port, timeouts).await?;
             let session = tokio_rustls::TlsConnector::from(config).connect(name, socket).await;
             dialer.is_connected.store(session.is_err(), Ordering::Relaxed);
             let session = session.map_err(|error| tls::handshake_error(&error))?;
@@ -257,9 +284,10 @@ fn in_dialling_order(
 }
 
 /// Returns the first success, or else the last error. Each attempt begins when an earlier one has failed, or after
-/// [`NEXT_ADDRESS_DELAY`]. They do not all begin at once, because a TLS server logs each dropped connection.
+/// a delay. The attempts do not all begin at once, because a TLS server logs each dropped connection.
 pub(super) async fn first_success<T>(
     attempts: Vec<impl Future<Output = Result<T, VoterError>>>,
+    timeouts: ConnectTimeouts,
 ) -> Result<T, VoterError> {
     let mut waiting = attempts.into_iter();
     let mut running = FuturesUnordered::new();
@@ -269,7 +297,7 @@ pub(super) async fn first_success<T>(
         let ended = if waiting.len() == 0 {
             Ok(running.next().await)
         } else {
-            tokio::time::timeout(NEXT_ADDRESS_DELAY, running.next()).await
+            tokio::time::timeout(timeouts.next_address_delay(), running.next()).await
         };
         match ended {
             Ok(Some(Ok(success))) => return Ok(success),
@@ -323,12 +351,15 @@ mod tests {
 
     use super::*;
 
+    const DEFAULT_TIMEOUTS: ConnectTimeouts =
+        ConnectTimeouts { request: Duration::from_millis(500), command: Duration::from_secs(1) };
+
     /// Connects to a name that has these addresses.
     async fn connect_to(dialer: &Dialer, addresses: Vec<SocketAddr>) -> bool {
         let task = task::spawn(async move { Ok(addresses) });
         *dialer.resolver.running.lock().await =
             Some(Lookup { name: ("redis.example".to_owned(), 6379), task, found: None });
-        dialer.connect("redis.example", 6379).await.is_ok()
+        dialer.connect("redis.example", 6379, DEFAULT_TIMEOUTS).await.is_ok()
     }
 
     #[tokio::test]
@@ -354,15 +385,23 @@ mod tests {
             None => std::future::pending().await,
         };
         let refused = Err(VoterError::new(VoterErrorKind::Refused));
-        let first = |outcomes: [_; 2]| first_success(outcomes.map(attempt).into());
+        let first = |outcomes: [_; 2]| first_success(outcomes.map(attempt).into(), DEFAULT_TIMEOUTS);
 
         let began = clock::now().at;
         assert_eq!(first([None, Some(Ok(()))]).await, Ok(()));
-        assert!(clock::now().at.leader_elapsed(began) >= NEXT_ADDRESS_DELAY);
+        assert!(clock::now().at.leader_elapsed(began) >= MAX_NEXT_ADDRESS_DELAY);
         let at_once =
-            tokio::time::timeout(NEXT_ADDRESS_DELAY / 2, first([Some(refused.clone()), Some(Ok(()))]));
+            tokio::time::timeout(MAX_NEXT_ADDRESS_DELAY / 2, first([Some(refused.clone()), Some(Ok(()))]));
         assert_eq!(at_once.await, Ok(Ok(())));
         assert_eq!(first([Some(refused.clone()), Some(refused.clone())]).await, refused);
+    }
+
+    #[test]
+    fn next_address_delay_is_half_of_request_timeout_within_limits() {
+        for (request, delay) in [(50, 50), (100, 50), (300, 150), (500, 250), (7500, 250)] {
+            let timeouts = ConnectTimeouts { request: Duration::from_millis(request), ..DEFAULT_TIMEOUTS };
+            assert_eq!(timeouts.next_address_delay(), Duration::from_millis(delay));
+        }
     }
 
     #[test]

@@ -20,6 +20,10 @@ use crate::network::Route;
 use crate::time::{self, UNIX_TIME_AT_START};
 use crate::world::{VOTER_NAMES, World};
 
+/// With this prefix, a voter's host name resolves to an address that never responds, and then to the voter's.
+pub const SILENT_FIRST: &str = "silent-first.";
+const SILENT_ADDRESS: [u8; 4] = [127, 0, 2, 0];
+
 /// One turn in so many comes a few milliseconds late, as on a thread that the kernel has put aside.
 const POLLS_PER_LATE_POLL: u32 = 200;
 /// The CPU time of one poll. For the rest of a longer turn, the process is throttled or other processes run.
@@ -181,13 +185,19 @@ impl simulated::Process for Process {
     }
 
     fn resolve(&self, host: &str, port: u16) -> Pending<Vec<SocketAddr>> {
+        let silent = host.starts_with(SILENT_FIRST).then(|| SocketAddr::from((SILENT_ADDRESS, port)));
+        let host = host.trim_start_matches(SILENT_FIRST);
         let voter = VOTER_NAMES.iter().position(|&name| host.strip_suffix(".invalid") == Some(name));
-        let address = |voter| vec![SocketAddr::from(([127, 0, 1, u8::try_from(voter).unwrap()], port))];
+        let own = |voter| SocketAddr::from(([127, 0, 1, u8::try_from(voter).unwrap()], port));
+        let address = |voter| silent.into_iter().chain([own(voter)]).collect::<Vec<_>>();
         Box::pin(std::future::ready(voter.map(address).ok_or(io::ErrorKind::NotFound.into())))
     }
 
     fn connect(&self, address: SocketAddr) -> Pending<Box<dyn Stream>> {
         let IpAddr::V4(address) = address.ip() else { panic!("no voter has the address {address}") };
+        if address.octets() == SILENT_ADDRESS {
+            return Box::pin(std::future::pending());
+        }
         let host = self.host.number;
         let voter = address.octets()[3].into();
         let side = self.world.history().address_at(host, voter, time::now());

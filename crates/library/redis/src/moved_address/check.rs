@@ -9,6 +9,7 @@ use quorate_proto::{Operation, TrustServers, VoterResponse};
 
 use super::TaskContext;
 use crate::connector::Connector;
+use crate::transport::ConnectTimeouts;
 use crate::voter_connection::VoterConnection;
 use crate::{ScopedRequest, VoterError, VoterErrorKind, lock, wire};
 
@@ -105,7 +106,8 @@ impl RunningCheck {
         let TaskContext { voter, old, scope, .. } = &self.0;
         let connector = &voter.check_connector;
         let key_prefix = scope.prefix().strip_suffix(':').unwrap_or_default();
-        let logged_in = connector.log_in_anew(key_prefix, old.command_timeout, &voter.push_handler()).await?;
+        let timeouts = ConnectTimeouts { request: old.command_timeout, command: old.command_timeout };
+        let logged_in = connector.log_in_anew(key_prefix, timeouts, &voter.push_handler()).await?;
         let new = &logged_in.connection;
         if new.is_replica {
             return Ok(Finding::NoMove);

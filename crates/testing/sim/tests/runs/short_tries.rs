@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use futures_util::future::join_all;
 use quorate_api::{Error, NotAcquired};
+use quorate_sim::process::SILENT_FIRST;
 use quorate_sim::workloads::cron::{Job, exec_once};
 
 use super::*;
@@ -148,6 +149,19 @@ fn local_waiter_finds_lock_taken_once_its_neighbour_has_replaced_crashed_holder(
         })
         .await;
     });
+}
+
+#[test]
+fn short_try_succeeds_although_first_address_is_silent() {
+    for ttl in [SECOND, 2 * SECOND, TTL] {
+        run_program_on_joined_voters(async move |process| {
+            let with_silent =
+                |(name, url): (_, String)| (name, url.replace("//", &format!("//{SILENT_FIRST}")));
+            let voters = quorate_api::Voters::new(process.world.urls().map(with_silent)).unwrap();
+            let tried = voters.lock(NAME).ttl(ttl).try_take().await;
+            assert!(tried.is_ok(), "{ttl:?}: {tried:?}");
+        });
+    }
 }
 
 #[test]
