@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"time"
 	"unicode/utf8"
@@ -14,8 +15,8 @@ const (
 	maxWait = 24 * time.Hour
 	// The agent's wait ends this long before the context's deadline, so that its error response arrives in time.
 	responseMargin = 100 * time.Millisecond
-	// The delay before a campaign retries after a temporary error.
-	campaignRetryDelay = 250 * time.Millisecond
+	// The delay before a lock or a campaign retries after a temporary error.
+	retryDelay = 250 * time.Millisecond
 )
 
 // An Option configures a lease request.
@@ -97,13 +98,17 @@ func (r request) withWait(ctx context.Context, defaultWait time.Duration) reques
 // Lock blocks until it acquires the named lock or ctx is done. Waiters take turns, and `quorate pause` does not affect
 // them.
 //
+// If the agent has not started yet or restarts, Lock logs a warning, and asks again at the end of the queue. If the
+// agent has too many requests (HTTP 429) or rejects this one, Lock fails at once.
+//
 // ctx only limits the wait: the lease lasts until [Lease.Release]. If ctx is done first, the error matches ctx.Err().
-// If its deadline expired, the error also wraps the agent's last error, such as [ErrLocked].
+// If its deadline expired, the error also wraps the last cause, such as [ErrLocked] or [ErrUnreachable].
 //
 // A failed call does not leave the name locked, even if the lock was granted just as ctx was cancelled. To release such
 // a lock, the call may return up to 100 ms after ctx is done. This also applies to [Client.TryLock] and
 // [Client.Campaign].
 func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lease, error) {
+	retries := retrier{logger: c.logger, warning: "cannot request the lock; trying again", subject: slog.String("name", name)}
 	for {
 		r := newRequest(name, options).withWait(ctx, maxWait)
 		began := time.Now()
@@ -112,6 +117,10 @@ func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lea
 		switch {
 		case errors.Is(err, ErrStopped):
 			// The lease ended before the work could start. Try again.
+		case isAgentUnavailable(err):
+			if err := retries.pause(ctx, err); err != nil {
+				return nil, err
+			}
 		case httpStatus(err) != http.StatusConflict || !hasWaited:
 			return lease, err
 		case *r.WaitMs < maxWait.Milliseconds():
@@ -121,7 +130,9 @@ func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lea
 	}
 }
 
-// TryLock acquires the named lock, or returns an error that matches [ErrLocked] if a live process holds it.
+// TryLock acquires the named lock, or returns an error that matches [ErrLocked] if another process holds it. If a holder
+// has crashed and its lease has expired, but this host cannot take the name yet, the error matches [ErrUndecided].
+// TryLock fails at once if the agent is down.
 //
 // If ctx has a deadline, TryLock waits until then for the voters to become available, and for the lease of a crashed
 // holder to expire. Otherwise it tries once, and waits indefinitely for the response. Set a deadline to guard against a
@@ -143,28 +154,57 @@ func (c *Client) Campaign(ctx context.Context, name string, options ...Option) (
 	}
 	// The agent treats any request with a limit as a lock.
 	r.Limit = nil
-	loggedStatus := -1
+	retries := retrier{logger: c.logger, warning: "cannot campaign; trying again", subject: slog.String("election", name)}
 	for {
 		lease, err := c.acquire(ctx, r)
 		if err == nil || ctx.Err() != nil || !isTemporary(err) {
 			return lease, err
 		}
-		if loggedStatus != httpStatus(err) {
-			loggedStatus = httpStatus(err)
-			c.logger.WarnContext(ctx, "cannot campaign; trying again", "election", name, "error", err)
-		}
-		if !sleep(ctx, campaignRetryDelay) {
-			return nil, fmt.Errorf("%w: %w", err, ctx.Err())
+		if err := retries.pause(ctx, err); err != nil {
+			return nil, err
 		}
 	}
 }
 
+// isAgentUnavailable reports whether the agent is down or shutting down, or has not received the whole request.
+func isAgentUnavailable(err error) bool {
+	return httpStatus(err) >= 500 || httpStatus(err) == http.StatusRequestTimeout || errors.Is(err, ErrUnreachable)
+}
+
 func isTemporary(err error) bool {
 	switch httpStatus(err) {
-	case http.StatusConflict, http.StatusTooManyRequests, http.StatusRequestTimeout:
+	case http.StatusConflict, http.StatusTooManyRequests:
 		return true
 	}
-	return httpStatus(err) >= 500 || errors.Is(err, ErrUnreachable) || errors.Is(err, ErrStopped)
+	return isAgentUnavailable(err) || errors.Is(err, ErrStopped)
+}
+
+// retrier paces the requests of one call, and warns when the cause of their failure changes.
+type retrier struct {
+	logger  *slog.Logger
+	warning string
+	// Names the lock or the election in the warning.
+	subject slog.Attr
+
+	hasWarned    bool
+	warnedStatus int
+}
+
+// pause waits before the retry after err. If ctx is done first, it returns an error that wraps err and ctx.Err().
+func (r *retrier) pause(ctx context.Context, err error) error {
+	status := httpStatus(err)
+	if isAgentUnavailable(err) {
+		// An agent that restarts first responds with 503, and is then unreachable. Both are one cause.
+		status = http.StatusServiceUnavailable
+	}
+	if r.warnedStatus != status || !r.hasWarned {
+		r.hasWarned, r.warnedStatus = true, status
+		r.logger.WarnContext(ctx, r.warning, r.subject, "error", err)
+	}
+	if !sleep(ctx, retryDelay) || ctx.Err() != nil {
+		return fmt.Errorf("%w: %w", err, ctx.Err())
+	}
+	return nil
 }
 
 // Lead calls work each time this process is elected, and releases the lease after work returns.

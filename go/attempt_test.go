@@ -128,12 +128,14 @@ func TestLostMessagesLeakNoLease(t *testing.T) {
 	lose := func() bool { return false }
 
 	r.interceptOnce(`"term"`, lose)
-	if _, err := r.client.Lock(ctx, name); !errors.Is(err, quorate.ErrUnreachable) {
+	if _, err := r.client.TryLock(ctx, name); !errors.Is(err, quorate.ErrUnreachable) {
 		t.Fatal(err)
 	}
 	r.expectNoLeases(t)
 
-	// A campaign retries, and must not wait for its own lost lease.
+	// A lock and a campaign retry, and must not wait for their own lost leases.
+	r.interceptOnce(`"term"`, lose)
+	testbed.Check(t, mustAcquire(t)(r.client.Lock(ctx, name)).Release())
 	r.interceptOnce(`"term"`, lose)
 	lease := mustAcquire(t)(r.client.Campaign(ctx, name))
 

@@ -39,8 +39,8 @@ type Config struct {
 	Address string
 	// Token is the content of the agent's http.resignTokenFile. It is required if the agent is on another host.
 	Token string
-	// Logger receives a warning when a campaign has to wait for the agent, or when a name may stay locked. The default
-	// is slog.Default().
+	// Logger receives a warning when a lock or a campaign has to wait for the agent, or when a name may stay locked.
+	// The default is slog.Default().
 	Logger *slog.Logger
 }
 

@@ -5,6 +5,8 @@ package quorate_test
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -87,6 +89,81 @@ func TestErrLockedNamesHolder(t *testing.T) {
 	})
 }
 
+func TestExpiredLeaseOfCrashedHolderIsUndecided(t *testing.T) {
+	ctx, name := setUp(t)
+	agent := voters.StartAgent(t, "crashed")
+	lease := mustAcquire(t)(clientOf(t, agent).Lock(ctx, name))
+	agent.Signal(syscall.SIGKILL)
+	agent.Wait(t)
+	voters.ExpireLease(t, name)
+	// Without a deadline, this is a single try.
+	_, err := clientOf(t, sharedAgent).TryLock(context.WithoutCancel(ctx), name)
+	agentErr, _ := errors.AsType[*quorate.Error](err)
+	if errors.Is(err, quorate.ErrLocked) || !errors.Is(err, quorate.ErrUndecided) || agentErr.RetryInMs <= 0 ||
+		agentErr.Holder == nil || *agentErr.Holder != (quorate.Holder{Identity: "crashed", Term: lease.Term()}) {
+		t.Fatalf("%#v", err)
+	}
+}
+
+func TestLockWaitsWhileAgentRestartsAndWarnsOnce(t *testing.T) {
+	ctx, name := setUp(t)
+	first := mustAcquire(t)(clientOf(t, sharedAgent).Lock(ctx, name))
+	agent, log := voters.StartAgent(t, "restarting"), make(logLines, 10)
+	client, err := quorate.New(quorate.Config{Socket: agent.Socket, Logger: slog.New(slog.NewTextHandler(log, nil))})
+	testbed.Check(t, err)
+	result := make(chan error, 1)
+	go func() {
+		lease, err := client.Lock(ctx, name)
+		if err == nil {
+			err = lease.Release()
+		}
+		result <- err
+	}()
+	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+		agent.WaitForLockRequest(t)
+		agent.Signal(signal)
+		agent.Wait(t)
+		// Long enough for several requests to fail.
+		select {
+		case err := <-result:
+			t.Fatal("Lock has returned: ", err)
+		case <-time.After(time.Second):
+		}
+		agent.Restart(t)
+	}
+	testbed.Check(t, first.Release())
+	testbed.Check(t, <-result)
+	warnings := 0
+	for len(log) > 0 {
+		warnings += strings.Count(<-log, "cannot request the lock")
+	}
+	if warnings != 1 {
+		t.Fatal(warnings, " warnings")
+	}
+}
+
+func TestLockWithoutAgentEndsAtDeadlineWithCause(t *testing.T) {
+	ctx, name := setUp(t)
+	missing := connect(t, quorate.Config{Socket: filepath.Join(testbed.TempDir(t), "missing.sock")})
+	short, cancel := context.WithTimeout(ctx, 2100*time.Millisecond)
+	defer cancel()
+	if _, err := missing.Lock(short, name); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, quorate.ErrUnreachable) {
+		t.Fatal(err)
+	}
+}
+
+func TestLockFailsAtOnceIfAgentIsFull(t *testing.T) {
+	ctx, name := setUp(t)
+	agent := voters.StartAgent(t, "full")
+	agent.RestartWith(t, "--max-leases", "1")
+	client := clientOf(t, agent)
+	mustAcquire(t)(client.Lock(ctx, name))
+	_, err := client.Lock(ctx, name+"-too")
+	if agentErr, ok := errors.AsType[*quorate.Error](err); !ok || agentErr.Status != http.StatusTooManyRequests || ctx.Err() != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestLimitAssignsDistinctSlots(t *testing.T) {
 	ctx, name := setUp(t)
 	client := clientOf(t, sharedAgent)
@@ -117,7 +194,7 @@ func TestInvalidUsageFailsFastWithCause(t *testing.T) {
 	for substring, err := range map[string]error{
 		"HOST:PORT":    errorOf(quorate.New(quorate.Config{Address: "http://localhost:9797"})),
 		"one of them":  errorOf(quorate.New(quorate.Config{Address: "localhost:9797", Socket: "agent.sock"})),
-		"missing.sock": errorOf(missing.Lock(ctx, name)),
+		"missing.sock": errorOf(missing.TryLock(ctx, name)),
 		"ttlMs":        errorOf(client.Campaign(ctx, name, quorate.TTL(time.Millisecond))),
 		"HTTP 400":     errorOf(client.Campaign(ctx, "")),
 		"UTF-8":        errorOf(client.Lock(ctx, "caf\xe9")),

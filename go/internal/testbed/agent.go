@@ -4,6 +4,7 @@ package testbed
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -38,6 +40,18 @@ func StartVoters(t T) *Voters {
 		v.sockets = append(v.sockets, socket)
 	}
 	return v
+}
+
+// ExpireLease ends the lease key of a name at each voter, and leaves the holder's record unreleased.
+func (v *Voters) ExpireLease(t T, name string) {
+	for _, socket := range v.sockets {
+		connection, err := net.Dial("unix", socket)
+		Check(t, err)
+		_, err = fmt.Fprintf(connection, "PEXPIRE quorate:{%s}:lease 0\r\nQUIT\r\n", name)
+		Check(t, err)
+		_, err = io.ReadAll(connection)
+		Check(t, errors.Join(err, connection.Close()))
+	}
 }
 
 // WithLastRelease returns the same voters with the quorate binary of the last release. It skips the test in a checkout
@@ -89,6 +103,15 @@ func (v *Voters) StartAgent(t T, identity string, env ...string) *Agent {
 	return a
 }
 
+// RestartWith stops the agent, and starts another process with more flags.
+func (a *Agent) RestartWith(t T, flags ...string) {
+	t.Helper()
+	a.Signal(syscall.SIGTERM)
+	a.Wait(t)
+	a.command = append(a.command, flags...)
+	a.Restart(t)
+}
+
 var listening = regexp.MustCompile(`listening.*?(127\.0\.0\.1:\d+)\D`)
 
 // Restart starts another process on the same socket.
@@ -110,6 +133,12 @@ func (a *Agent) Metric(t T, series string) string {
 	_, rest, _ := strings.Cut(string(text), "\n"+series+" ")
 	value, _, _ := strings.Cut(rest, "\n")
 	return value
+}
+
+// WaitForLockRequest waits until a client waits for a lock at this agent.
+func (a *Agent) WaitForLockRequest(t T) {
+	t.Helper()
+	Eventually(t, "a waiter at "+a.Identity, func() bool { return a.Metric(t, `quorate_leases_waiting{kind="lock"}`) == "1" })
 }
 
 // WaitForCampaign waits until a client campaigns through this agent.
