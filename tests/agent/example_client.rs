@@ -237,6 +237,33 @@ fn python_clients_never_overlap_when_agent_fails() {
 }
 
 #[test]
+#[ignore = "tier 2"]
+fn python_client_waits_for_lease_across_restarts_of_its_agent() {
+    let clients = Clients::new(Python);
+    let voters = Voters::warmed_up(3, clients.ttl);
+    let one = clients.agent("one", &voters).start();
+    let first = clients.start(Example, &one);
+    eventually("the first works", || clients.terms() == 1);
+
+    let start_agent = || clients.agent("two", &voters).start();
+    let with_waiter = |agent: Agent| {
+        let waiting = r#"quorate_leases_waiting{kind="campaign"} 1"#;
+        eventually("the second waits", || agent.send_request("/metrics").1.contains(waiting));
+        agent
+    };
+    let two = start_agent();
+    let _second = clients.start(Example, &two);
+    with_waiter(two).crash();
+    assert_eq!(with_waiter(start_agent()).terminate().0, Some(0));
+    let _two = with_waiter(start_agent());
+
+    assert_eq!(one.terminate().0, Some(0));
+    assert!(ends_cleanly(Python, first));
+    eventually("the second follows", || clients.terms() == 2);
+    assert_eq!(clients.errors().matches("retrying").count(), 1, "{}", clients.errors());
+}
+
+#[test]
 #[ignore = "tier 3: needs Node.js"]
 fn node_watchdog_kills_blocked_event_loop() {
     let clients = Clients::new(Node);
