@@ -60,6 +60,15 @@ service() { # log
     exec chroot "$root" sh -c "set -a; . /etc/quorate/orders-writer.env; exec $command" >"$scratch/$1.log" 2>&1
 }
 
+# The same for the agent's unit.
+agent_service() {
+    local unit=$root/usr/lib/systemd/system/quorate-agent.service variables command
+    mapfile -t variables < <(sed -n 's/^Environment=//p' "$unit")
+    read -r -a command < <(sed -n 's/^ExecStart=//p' "$unit")
+    mkdir -p "$root/run/$(sed -n 's/^RuntimeDirectory=//p' "$unit")"
+    exec env "${variables[@]}" chroot "$root" "${command[@]}" >"$scratch/agent.log" 2>&1
+}
+
 (cd "$dist" && sha256sum --check --quiet SHA256SUMS)
 
 ip link set lo up
@@ -106,6 +115,13 @@ wait "$first" || status=$?
 until_true 'the second machine takes over' has_worked 2
 kill "$second"
 sort --check --numeric-sort --unique "$worked" || die "terms do not grow: $(cat "$worked")"
+
+agent_service &
+agent=$!
+until_true 'the agent listens' grep -qs listening "$scratch/agent.log"
+[ "$(stat --format %A "$root/run/quorate/agent.sock")" = srw-rw-rw- ] || die "other users cannot use the agent's socket"
+kill "$agent"
+wait "$agent" || die "the agent exited with $? at SIGTERM"
 
 # The archive has the same program.
 mkdir "$root/opt"
@@ -176,11 +192,14 @@ for folder in "$root/opt/share/doc/quorate" "$scratch/image/usr/share/doc/quorat
     cmp LICENSE "$folder/LICENSE"
 done
 
-# systemd reads every line of the unit. It warns of one in the wrong section, and then ignores it.
-warnings=$(systemd-analyze verify --root="$root" --man=no --recursive-errors=no quorate@orders.service 2>&1) || die "$warnings"
+# systemd reads every line of the units. It warns of one in the wrong section, and then ignores it.
+warnings=$(systemd-analyze verify --root="$root" --man=no --recursive-errors=no quorate@orders.service quorate-agent.service 2>&1) ||
+    die "$warnings"
 [ -z "$warnings" ] || die "systemd warns: $warnings"
-grep --quiet --line-regexp StartLimitIntervalSec=0 "$root/usr/lib/systemd/system/quorate@.service" ||
-    die 'the unit would stay failed after five quick starts'
+for unit in quorate@ quorate-agent; do
+    grep --quiet --line-regexp StartLimitIntervalSec=0 "$root/usr/lib/systemd/system/$unit.service" ||
+        die "$unit would stay failed after five quick starts"
+done
 
 # Packages of versions in the order of Semantic Versioning have that order for dpkg.
 mkdir -p "$scratch/empty/usr"
@@ -206,7 +225,8 @@ machine_dpkg --install "$dist"/quorate_*.deb
 diff - "$root/var/asked" <<<'installed: daemon-reload' || die 'an upgrade does more or less than have the unit read again'
 rm "$root/var/asked"
 machine_dpkg --purge quorate
-diff - "$root/var/asked" <<<$'installed: stop quorate@*.service\nremoved: daemon-reload' || die 'removal does not stop the workers'
+diff - "$root/var/asked" <<<$'installed: stop quorate@*.service quorate-agent.service\nremoved: daemon-reload' ||
+    die 'removal does not stop the workers'
 [ -e "$root/etc/quorate/quorate.yaml" ] || die "removal took the operator's configuration"
 
 # The charts have the files that Helm would have packed.

@@ -122,6 +122,27 @@ fn worker_job_server_and_agent_output_matches_guides() {
 }
 
 #[test]
+#[ignore = "tier 3: needs curl"]
+fn agent_unit_serves_other_users_and_leaves_default_port_to_service() {
+    on_isolated_host(|| {
+        let machine = set_up();
+        let mut agent = machine.agent_service();
+        agent.wait_until("the agent is ready", |_| responds_200(9796, "/readyz"));
+        let _service = start_leader(&machine);
+
+        let client_unit = &blocks("libraries/go.md", "ini")[0];
+        let variable = client_unit.lines().find_map(|line| line.strip_prefix("Environment=")).unwrap();
+        let take = format!(
+            r#"{variable}; setpriv --reuid=orders --regid=orders --clear-groups curl --fail --max-time 40 \
+            --unix-socket "$QUORATE_SOCKET" localhost/leases -H 'Content-Type: application/json' \
+            -d '{{"name": "invoice-42", "waitMs": 30000}}'"#
+        );
+        let lease = stdout_of(&mut machine.shell(&take));
+        assert!(lease.contains(r#""term":"#), "{lease}");
+    });
+}
+
+#[test]
 #[ignore = "tier 3"]
 fn shard_distribution_matches_guide() {
     on_isolated_host(|| {

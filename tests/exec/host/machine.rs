@@ -18,6 +18,7 @@ use quorate_testkit::process::{Process, stdout_of};
 use tempfile::TempDir;
 
 const UNIT: &str = include_str!("../../../deploy/quorate@.service");
+const AGENT_UNIT: &str = include_str!("../../../deploy/quorate-agent.service");
 const VOTERS: [(&str, &str); 3] =
     [("redis-a", "127.0.1.1"), ("redis-b", "127.0.1.2"), ("redis-c", "127.0.1.3")];
 /// Stands for each program that the samples run. It notes its variables, and whether it sees the processes of
@@ -126,6 +127,17 @@ impl Machine {
         let line = UNIT.lines().find_map(|line| line.strip_prefix("ExecStart=")).unwrap();
         let mut command = self.shell(&format!("exec {}", line.replace("%i", name)));
         self.start(command.envs(variables.lines().map(|line| line.split_once('=').unwrap())))
+    }
+
+    /// Does what `systemctl start quorate-agent` does, with a `/run` of this machine's own.
+    pub fn agent_service(&self) -> RunningCommand {
+        let values = |key: &'static str| AGENT_UNIT.lines().filter_map(move |line| line.strip_prefix(key));
+        stdout_of(Command::new("mount").args(["-t", "tmpfs", "none", "/run"]));
+        for directory in values("RuntimeDirectory=") {
+            stdout_of(Command::new("mkdir").arg("--mode=755").arg(Path::new("/run").join(directory)));
+        }
+        let mut command = self.shell(&format!("exec {}", values("ExecStart=").next().unwrap()));
+        self.start(command.envs(values("Environment=").map(|line| line.split_once('=').unwrap())))
     }
 }
 
