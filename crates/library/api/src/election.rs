@@ -407,6 +407,7 @@ impl fmt::Debug for Election {
             .field("election", &info.election)
             .field("identity", &info.identity)
             .field("state", &self.inner.slot.state())
+            .field("heartbeat_timeout", &self.heartbeat_timeout)
             .finish()
     }
 }
