@@ -156,6 +156,16 @@ impl ElectionView {
         Some(self.work_state_and_duration(now)?.0)
     }
 
+    /// For how long this leader's work has been asked to stop without having stopped. `None` on a standby, while
+    /// the work may go on, and if the lease is kept for a command that has ended.
+    #[must_use]
+    pub fn stopping_for(&self, now: Moment) -> Option<Duration> {
+        let claim = self.valid_claim(now).filter(|claim| claim.sealed)?;
+        let has_ended = self.work.run_result(claim.term).exit_code.is_some()
+            || self.work_state(now) == Some(WorkState::Stopped);
+        (!has_ended).then(|| now.observer_elapsed(claim.soft))
+    }
+
     /// Whether this candidate should get the leader's traffic at `now`: it leads, and its work, if it has
     /// any, is ready.
     #[must_use]

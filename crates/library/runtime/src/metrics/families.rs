@@ -84,6 +84,7 @@ families! {
     voter_address_check_failing: GaugeVec = gauge("voter_address_check_failing", "1 while this process's checks whether the voter's address has moved keep failing, so that two may lead after a move; else 0", &["voter"]);
     work_state: GaugeVec = gauge("work_state", "The number of this candidate's elections whose work is in this state here; all 0 without a command", &["state"]);
     work_not_ready: GaugeVec = gauge("work_not_ready_seconds", "How long this leader's work has been in its current unready state; 0 on a standby, while the work is ready, and during a start that the health check allows", &[]);
+    stopping: GaugeVec = gauge("stopping_seconds", "How long this leader's work has been asked to stop without having stopped, the longest in a set; else 0", &[]);
     revision_failed: GaugeVec = gauge("revision_failed", "1 while this candidate's revision has failed a trial and no new trial is running, else 0", &[]);
     recent_failure: GaugeVec = gauge("recent_failure_timestamp_seconds", "End times of the latest leaderships of a single election whose work failed, from the voters' history (rank 1 is the newest); else 0", &["rank"]);
     unplanned_change: GaugeVec = gauge("unplanned_change_timestamp_seconds", "End times of the latest leaderships that ended by a crash, a lost lease, or failed or unready work, from the voters' history (rank 1 is the newest); else 0", &["rank"]);

@@ -1,4 +1,4 @@
-//! The series about the work of a candidate with a command.
+//! The series about the work of a candidate. All but the duration of a stop need a command.
 
 use prometheus::Gauge;
 use quorate_proto::Moment;
@@ -11,6 +11,7 @@ use crate::{ElectionHandle, WorkState};
 pub(super) struct WorkSeries {
     states: Vec<(WorkState, Gauge)>,
     not_ready: Gauge,
+    stopping: Gauge,
     revision_failed: Gauge,
 }
 
@@ -22,6 +23,7 @@ impl WorkSeries {
         Ok(Self {
             states: WorkState::ALL.iter().map(state).collect::<MetricResult<_>>()?,
             not_ready: families.work_not_ready.get_metric_with_label_values(&[election])?,
+            stopping: families.stopping.get_metric_with_label_values(&[election])?,
             revision_failed: families.revision_failed.get_metric_with_label_values(&[election])?,
         })
     }
@@ -44,5 +46,7 @@ impl WorkSeries {
         }
         let not_ready = states.iter().filter_map(|(_, lasted)| *lasted);
         self.not_ready.set(not_ready.max().unwrap_or_default().as_secs_f64());
+        let stopping = elections.iter().filter_map(|handle| handle.view().stopping_for(now));
+        self.stopping.set(stopping.max().unwrap_or_default().as_secs_f64());
     }
 }
