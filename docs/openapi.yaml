@@ -197,7 +197,7 @@ paths:
       tags: [election]
       operationId: status
       summary: Everything that this candidate knows
-      parameters: [$ref: "#/components/parameters/Election"]
+      parameters: [$ref: "#/components/parameters/Election", $ref: "#/components/parameters/Slot"]
       responses:
         "200":
           description: The status of one election, or a summary of several.
@@ -215,7 +215,7 @@ paths:
       tags: [election]
       operationId: watch
       summary: The present state, then every change
-      parameters: [$ref: "#/components/parameters/PromisedTime", $ref: "#/components/parameters/Election"]
+      parameters: [$ref: "#/components/parameters/PromisedTime", $ref: "#/components/parameters/Election", $ref: "#/components/parameters/Slot"]
       responses:
         "200":
           description: |
@@ -272,11 +272,11 @@ paths:
         - $ref: "#/components/parameters/Election"
       responses:
         "200": { $ref: "#/components/responses/Text", description: "That candidate leads and its work is ready, or it would lead." }
-        "202": { $ref: "#/components/responses/Text", description: "The handover takes longer than a minute, or the next leader's work takes that long to get ready." }
+        "202": { $ref: "#/components/responses/Text", description: "The handover takes longer than a minute, or the next leader's work takes that long to get ready. The text says whether the request still stands." }
         "400": { $ref: "#/components/responses/Text", description: "A parameter is missing, unknown or wrong." }
         "403": { $ref: "#/components/responses/Forbidden" }
         "404": { $ref: "#/components/responses/NoSuchElection" }
-        "409": { $ref: "#/components/responses/Text", description: "Refused, another candidate took over, or the work of that candidate failed." }
+        "409": { $ref: "#/components/responses/Text", description: "Refused, another candidate took over, the work of that candidate failed, or it leads already and was asked to stop over 30 s ago." }
 
   /readyz:
     get:
@@ -375,6 +375,11 @@ components:
       in: query
       description: One of the several elections that a candidate takes part in.
       schema: { type: string }
+    Slot:
+      name: slot
+      in: query
+      description: With `election`, one slot of `exec --limit`. The default is the slot that the process holds, or else slot 0.
+      schema: { type: integer, minimum: 0 }
     Role:
       name: role
       in: query
@@ -581,6 +586,11 @@ components:
         notRenewedMs:
           $ref: "#/components/schemas/Milliseconds"
           description: For how long another leader has not been seen to renew. Present only if it has not renewed for half of its TTL.
+        slot: { $ref: "#/components/schemas/Slot" }
+        condition: { $ref: "#/components/schemas/Condition" }
+        doubt: { $ref: "#/components/schemas/Doubt" }
+        workProblem: { $ref: "#/components/schemas/WorkProblem" }
+        overview: { $ref: "#/components/schemas/Overview" }
         failures: { $ref: "#/components/schemas/Failures" }
         work: { $ref: "#/components/schemas/Work" }
         voter: { type: array, items: { $ref: "#/components/schemas/Voter" } }
@@ -649,9 +659,22 @@ components:
               notRenewedMs: { $ref: "#/components/schemas/Milliseconds" }
               reserved: { type: boolean, description: "Present and true if the name is held on the former server of a voter's address." }
               work: { $ref: "#/components/schemas/Work" }
+              slot: { $ref: "#/components/schemas/Slot" }
+              condition: { $ref: "#/components/schemas/Condition" }
+              doubt: { $ref: "#/components/schemas/Doubt" }
+              workProblem: { $ref: "#/components/schemas/WorkProblem" }
               failures: { $ref: "#/components/schemas/Failures" }
               backsOff: { type: boolean, description: "Present and true if `phase` is `resigned` because the work has failed or ended here." }
               pause: { $ref: "#/components/schemas/Pause", description: Absent unless the election is paused. }
+        locks:
+          description: Only in an agent. It gives no names, because this route needs no login.
+          type: object
+          required: [held, waiting]
+          properties:
+            held: { type: integer, description: How many locks the agent holds for its clients. }
+            waiting: { type: integer, description: How many requests wait for a lock. }
+        findings: { type: array, items: { $ref: "#/components/schemas/Finding" }, description: Faults come first. }
+        overview: { $ref: "#/components/schemas/Overview" }
         candidates: { $ref: "#/components/schemas/Candidates" }
         absentRevisions: { $ref: "#/components/schemas/AbsentRevisions" }
 
@@ -700,14 +723,54 @@ components:
       description: The state of the leader's work. Absent if the leader has no command, or publishes no state.
       enum: [stopped, starting, ready, unready, stopping, failed]
 
-    Failures:
-      description: The leaderships of the last five minutes whose work failed, or else two or more whose command exited with 0. Absent if there are none.
+    Slot:
+      description: The election's number among the slots. Only under `exec --limit`.
+      type: integer
+
+    Condition:
+      description: Whether there is a leader. `vacant` is an outage. `free` is a slot of `exec --limit` that nobody holds while another slot is held.
+      enum: [led, unknown, vacant, paused, free]
+
+    Doubt:
+      description: Why the leadership may be ending, as words that follow the leader's name. Absent if there is no doubt.
+      type: string
+
+    WorkProblem:
+      description: A message for people if the leader's work is not ready, or has not stopped 30 s after it was asked to.
+      type: string
+
+    Overview:
+      description: The top of the status page, as messages for people.
       type: object
-      required: [count, identities, last]
+      required: [headline, isFault]
+      properties:
+        headline: { type: string }
+        isFault: { type: boolean, description: Whether the headline reports something to repair. }
+        problem: { type: string }
+
+    Finding:
+      description: What some of the elections have in common. `quorate status` reports the same.
+      type: object
+      required: [kind, isFault, count, title, details]
+      properties:
+        kind: { enum: [vacant, unknown, inDoubt, doesNotStop, fails, keepsExiting, notReady, interrupted, paused, free] }
+        isFault: { type: boolean, description: "False for `interrupted` (failures that are over), `paused` and `free`." }
+        count: { type: integer, minimum: 1, description: To how many elections it applies. }
+        title: { type: string, description: The kind and the count in words. }
+        details: { type: array, items: { type: string }, description: "Sentences that name elections with their reasons, and any advice." }
+
+    Failures:
+      description: >-
+        The leaderships of the last five minutes whose work failed, or else two or more whose command exited with 0. An older
+        failure counts while nobody has led since. Absent if there are none.
+      type: object
+      required: [count, identities, last, reason, isOngoing]
       properties:
         count: { type: integer, minimum: 1, description: "A lower bound, because the history is short." }
         identities: { type: array, items: { type: string }, description: The names of their leaders. }
         last: { $ref: "#/components/schemas/Leadership" }
+        reason: { type: string, description: "Why `last` ended, as a message for people." }
+        isOngoing: { type: boolean, description: "True if the work should run, and has not run well since." }
 
     Voter:
       type: object

@@ -3,6 +3,7 @@
 mod all;
 mod candidates;
 pub(super) mod change;
+mod findings;
 pub(super) mod groups;
 mod set;
 pub(super) mod table;
@@ -142,7 +143,7 @@ async fn watch_status(config: &Config, output: TableFormat) -> anyhow::Result<Ex
 /// Formats the status as a table. `wall_us` is this host's Unix time.
 fn as_table(status: &Status, wall_us: u64, colour_mode: ColourMode) -> String {
     let elections = match &status.elections {
-        StatusReport::One(report) => table::table(report, wall_us, colour_mode),
+        StatusReport::One(report) => table::table(report, &status.slots, wall_us, colour_mode),
         StatusReport::Several(set) => set::table(set, colour_mode),
     };
     elections + &groups::table(&status.groups, colour_mode)
@@ -151,7 +152,7 @@ fn as_table(status: &Status, wall_us: u64, colour_mode: ColourMode) -> String {
 /// Summarizes the status in one line, for `--watch`.
 fn as_line(status: &Status, wall_us: u64) -> String {
     let elections = match &status.elections {
-        StatusReport::One(report) => table::line(report, wall_us),
+        StatusReport::One(report) => table::line(report, &status.slots, wall_us),
         StatusReport::Several(set) => table::timestamp(wall_us) + &set::summary(set),
     };
     let groups: String = status.groups.iter().map(groups::summary).collect();

@@ -22,7 +22,8 @@ pub(super) struct SwitchoverArguments {
     /// Report whether that candidate could lead, and change nothing
     #[arg(long)]
     dry_run: bool,
-    /// How long to wait until the work of the new leader is ready
+    /// How long to wait until the leader's work has stopped (at least about 30 s), and then until the work of the
+    /// new leader is ready
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "10m", value_parser = parse_positive_duration)]
     ready_timeout: Duration,
     /// Messages for people, or JSON for programs
@@ -47,7 +48,8 @@ Refuses unless the candidate is able to lead. The leader stops its work, and for
 lease. It then stays the leader, whatever its priority.
 
 Exits with 0 if that candidate leads and its work is ready, 1 if it is refused, 69 if fewer than a quorum of voters respond or they store another list of voters, and \
-75 if the candidate did not take over in time, did not stay the leader, or its work is not ready after --ready-timeout.";
+75 if the candidate did not take over in time, did not stay the leader, or its work is not ready after --ready-timeout. \
+If the leader's work has not stopped after --ready-timeout, it also exits with 75, and the request still stands.";
 
 pub(super) fn execute(loaded: LoadedConfig, arguments: &SwitchoverArguments) -> anyhow::Result<Exit> {
     let SwitchoverArguments { to, dry_run, ready_timeout, output: format, config: _ } = arguments;
@@ -69,6 +71,7 @@ fn print_event(event: SwitchoverEvent<'_>) {
             "the leader is stopping its work, or has crashed; its lease is kept until the work has stopped or the lease expires, \
              and for any time that it has promised to a worker",
         ),
+        SwitchoverEvent::StopIsSlow(stop) => output::print_error(&stop.to_string()),
         SwitchoverEvent::WaitingForWork { leader } => {
             output::print_error(&format!("{leader} leads; waiting until its work is ready"));
         }
@@ -81,6 +84,6 @@ fn exit_code(failure: &SwitchoverFailure) -> Exit {
             Exit::NoQuorum
         }
         SwitchoverFailure::Refused(_) => Exit::Failed,
-        SwitchoverFailure::NotTakenOver { .. } => Exit::NotElected,
+        SwitchoverFailure::StillStopping(_) | SwitchoverFailure::NotTakenOver { .. } => Exit::NotElected,
     }
 }

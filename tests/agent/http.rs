@@ -2,6 +2,7 @@
 //! elections.
 
 mod browser;
+mod health;
 mod history_limit;
 mod old_clients;
 mod page;

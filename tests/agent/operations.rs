@@ -10,6 +10,7 @@ mod pause;
 mod priorities;
 mod refused;
 mod roles;
+mod slow_stop;
 mod switchover;
 mod table;
 

@@ -1,10 +1,21 @@
 //! What the routes of `exec --limit` say to the command of each slot.
 
+use std::io::{BufRead, BufReader};
 use std::time::Duration;
 
-use quorate_testkit::candidate::{Launch, Voters, body, eventually};
+use quorate_testkit::candidate::{Agent, Launch, Voters, body, eventually, send};
 
 const TTL: Duration = Duration::from_secs(10);
+
+/// The kind of each event of `/watch` with the name, and the rest of that event.
+fn watch(agent: &Agent) -> impl Iterator<Item = (String, String)> + use<> {
+    let stream = send(agent.address, "/watch?election=orders&forMs=0").unwrap();
+    let mut lines = BufReader::new(stream).lines().map_while(Result::ok);
+    std::iter::from_fn(move || {
+        let mut field = |name: &str| lines.find_map(|line| Some(line.strip_prefix(name)?.to_owned()));
+        Some((field("event: ")?, field("data: ")?))
+    })
+}
 
 #[test]
 fn routes_answer_for_slot_that_process_holds() {
@@ -36,4 +47,21 @@ fn routes_answer_for_slot_that_process_holds() {
             assert_eq!(body(&holder.send_request(&format!("/?{query}")).1)["name"], holder.identity);
         }
     }
+
+    for (slot, holder) in holders.iter().enumerate() {
+        let term = term_of(&holder.identity).unwrap();
+        let status = |query: &str| body(&holder.send_request(&format!("/status?election=orders{query}")).1);
+        assert_eq!([&status("")["term"], &status("")["slot"]], [term, slot as u64]);
+        assert_eq!(status(&format!("&slot={}", 1 - slot))["role"], "standby");
+        assert_eq!(holder.code("/status?election=orders&slot=2"), 404);
+        let (event, data) = watch(holder).next().unwrap();
+        assert!(event == "elected" && data.contains(&term.to_string()), "{event} {data}");
+    }
+
+    let mut events = watch(&standby);
+    assert_eq!(events.next().unwrap().0, "leader-changed");
+    let [_first, second] = holders;
+    second.terminate();
+    let (_, data) = events.find(|(event, _)| event == "elected").unwrap();
+    assert!(data.contains("orders\u{a0}#1"), "the stream follows the process to its slot: {data}");
 }

@@ -240,7 +240,7 @@ async fn json_matches_status_endpoint_shape() {
         "leader": {"identity": "orders-1", "cluster": "eu", "address": "10.1.2.3:9797",
             "since": "2026-01-02T03:04:05.678Z", "term": 101},
         "lastHolder": null, "voter": [voter("a"), voter("b"), voter("c")], "notes": [], "lastTransitions": null,
-        "pause": null, "history": null, "candidates": [], "groups": [],
+        "pause": null, "history": null, "candidates": [], "groups": [], "condition": "led",
     });
 
     assert_eq!(found, expected);

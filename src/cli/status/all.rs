@@ -5,8 +5,9 @@ use std::fmt::Write as _;
 use quorate_admin::status::{ElectionSummary, Listing, State};
 use quorate_config::Config;
 use quorate_runtime::{Pause, WorkState, printable};
+use quorate_steering::health::Condition;
 
-use super::{candidates, change, table, trust};
+use super::{candidates, change, findings, table, trust};
 use crate::cli::Exit;
 use crate::cli::output::{self, TableFormat};
 use crate::cli::style::{ColourMode, TextStyle};
@@ -49,7 +50,6 @@ fn summary_fields(listing: &Listing, key_prefix: &str, colour_mode: ColourMode) 
     };
 
     let all = listing.elections.len();
-    let without = listing.elections.iter().filter(|one| one.leader.is_none()).count();
     if !listing.has_quorum {
         write_field(
             "elections",
@@ -59,9 +59,10 @@ fn summary_fields(listing: &Listing, key_prefix: &str, colour_mode: ColourMode) 
     } else if all == 0 {
         write_field("elections", &format!("none with the key prefix {key_prefix}"), TextStyle::None);
     } else {
-        let mark = if without == 0 { TextStyle::Good } else { TextStyle::Bad };
-        write_field("elections", &format!("{all}, {without} without a leader"), mark);
+        let (vacancies, mark) = findings::vacancies(&listing.findings);
+        write_field("elections", &format!("{all}, {vacancies}"), mark);
     }
+    findings::lines(&listing.findings, &mut write_field);
     if let Some(pause) = &listing.pause {
         write_field("paused", &format!("all, {}", pause.details()), TextStyle::Warn);
     }
@@ -96,17 +97,20 @@ fn row(election: &ElectionSummary) -> [String; 6] {
 }
 
 fn election_style(election: &ElectionSummary) -> TextStyle {
-    match (&election.leader, election.work) {
+    let health = &election.health;
+    match health.condition {
         _ if election.pause.is_some() => TextStyle::Warn,
-        (Some(_), None | Some(WorkState::Ready)) => TextStyle::None,
-        (Some(_), Some(_)) => TextStyle::Warn,
-        (None, _) => TextStyle::Bad,
+        Condition::Unknown | Condition::Vacant => TextStyle::Bad,
+        _ if health.ongoing_failures().is_some() => TextStyle::Bad,
+        _ if health.doubt.is_some() || health.work_problem.is_some() => TextStyle::Warn,
+        Condition::Led | Condition::Paused | Condition::Free => TextStyle::None,
     }
 }
 
-fn leader_cell(election: &ElectionSummary) -> String {
+pub(super) fn leader_cell(election: &ElectionSummary) -> String {
     let identity = election.leader.as_ref().and_then(|shown| shown.leader.identity.as_deref());
     let word = match election.state {
+        _ if election.health.condition == Condition::Free => "(free)",
         State::Leading => identity.unwrap_or("(without a name)"),
         State::Unclear => "(unclear)",
         State::Reserved => "(reserved)",

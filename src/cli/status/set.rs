@@ -6,7 +6,7 @@ use quorate_admin::status::{Report, SetReport};
 use quorate_admin::wording::abbreviate_names;
 use quorate_runtime::Pause;
 
-use super::{candidates, change, table, trust};
+use super::{candidates, change, findings, table, trust};
 use crate::cli::style::{ColourMode, TextStyle};
 
 const MAX_LISTED_LEADERLESS: usize = 20;
@@ -20,17 +20,15 @@ pub(super) fn table(set: &SetReport, colour_mode: ColourMode) -> String {
 
     let all = set.elections.len();
     let without = set.without_leader.len();
-    let worst = set.elections.iter().find(|report| report.leader.is_none());
-    let mark = worst.map_or(TextStyle::Good, table::leader_style);
+    let (vacancies, mark) = findings::vacancies(&set.findings);
     let state = if set.has_quorum {
-        format!("{all}, {without} without a leader")
+        format!("{all}, {vacancies}")
     } else {
         format!("{all}; too few voters answer to say who leads {without} of them")
     };
-    write_field("elections", &state, mark);
-    if let Some(unready) = describe_unready_work(set) {
-        write_field("work", &unready, TextStyle::Bad);
-    }
+    let are_voters_new = set.elections.first().is_some_and(|first| first.are_voters_new);
+    write_field("elections", &state, if are_voters_new { TextStyle::None } else { mark });
+    findings::lines(&set.findings, &mut write_field);
 
     if let Some(first) = set.elections.first() {
         write_field("voters", &table::voter_summary(first), table::voter_summary_style(first));
@@ -84,14 +82,6 @@ pub(super) fn table(set: &SetReport, colour_mode: ColourMode) -> String {
     text
 }
 
-/// Names the elections whose work is known not to be ready, if there are any.
-fn describe_unready_work(set: &SetReport) -> Option<String> {
-    let describe = |report: &Report| Some(format!("{} ({})", report.election, report.unready_work()?));
-    let unready: Vec<_> = set.elections.iter().filter_map(describe).collect();
-    let names: Vec<_> = unready.iter().map(String::as_str).collect();
-    (!names.is_empty()).then(|| format!("not ready: {}", abbreviate_names(&names)))
-}
-
 /// Summarizes the set's leaders for a line of `--watch`.
 pub(super) fn summary(set: &SetReport) -> String {
     let shares = set.leaders.iter().map(|share| format!("{} {}", share.named, share.elections.len()));
@@ -103,7 +93,7 @@ pub(super) fn summary(set: &SetReport) -> String {
         format!("; {} {state}: {}", without.len(), abbreviate_names(&without))
     };
     let change = set.elections.first().map_or_default(change::summary);
-    let work = describe_unready_work(set).map_or_else(String::new, |unready| format!("; work {unready}"));
+    let work = findings::summary(&set.findings);
     format!(
         "{} elections: {}{without}{work}{change}",
         set.elections.len(),

@@ -3,18 +3,28 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use quorate_admin::status::{LeaderReport, Report, State, VoterCondition, VoterReport, format_quorum};
+use quorate_admin::status::{
+    ElectionSummary, LeaderReport, Report, State, VoterCondition, VoterReport, format_quorum,
+};
 use quorate_proto::TrustServers;
 use quorate_runtime::HELD_ON_FORMER_SERVER;
+use quorate_steering::TOO_FEW_CAN_VOTE;
+use quorate_steering::health::{self, Condition, Doubt, Finding, WorkProblem};
 
-use super::{candidates, change};
+use super::all::leader_cell;
+use super::{candidates, change, findings};
 use crate::cli::style::{ColourMode, TextStyle};
 
 const HEADINGS: [&str; 8] =
     ["VOTER", "ADDRESS", "VOTES", "HOLDS LEADER", "LEASE LEFT", "ROUND TRIP", "CLOCK", "SERVER"];
 
-/// Formats the full report. `wall_us` is this host's Unix time, from which ages are computed.
-pub(super) fn table(report: &Report, wall_us: u64, colour_mode: ColourMode) -> String {
+/// Formats the full report, with the other `slots` of its name. `wall_us` is this host's Unix time, from which ages are computed.
+pub(super) fn table(
+    report: &Report,
+    slots: &[ElectionSummary],
+    wall_us: u64,
+    colour_mode: ColourMode,
+) -> String {
     let mut text = String::new();
     let mut write_field = |name: &str, value: &str, mark: TextStyle| {
         // Writing to a string cannot fail.
@@ -23,13 +33,10 @@ pub(super) fn table(report: &Report, wall_us: u64, colour_mode: ColourMode) -> S
 
     write_field("election", &report.election, TextStyle::Bold);
     write_field("leader", &leader_summary(report), leader_style(report));
-    if let Some(state) = report.work {
-        write_field("work", state.word(), report.unready_work().map_or(TextStyle::Good, |_| TextStyle::Bad));
-    }
-    if let Some(failure) = &report.last_failure {
-        let why = failure.explanation.as_deref().unwrap_or_default();
-        let at = time_and_age(failure.to.as_deref(), wall_us);
-        write_field("failed", &format!("on {}, at {at}: {why}", failure.identity), TextStyle::Warn);
+    health_lines(report, wall_us, &mut write_field);
+    if let Some(holders) = slot_holders(slots) {
+        write_field("others", &holders, TextStyle::None);
+        findings::lines(&slot_findings(slots), &mut write_field);
     }
     if let Some(pause) = &report.pause {
         write_field("paused", &pause.details(), TextStyle::Warn);
@@ -81,8 +88,48 @@ pub(super) fn table(report: &Report, wall_us: u64, colour_mode: ColourMode) -> S
     text
 }
 
+fn health_lines(report: &Report, wall_us: u64, write_field: &mut impl FnMut(&str, &str, TextStyle)) {
+    let health = &report.health;
+    if let Some(state) = report.work {
+        write_field(
+            "work",
+            state.word(),
+            health.work_problem.as_ref().map_or(TextStyle::Good, |_| TextStyle::Bad),
+        );
+    }
+    if let Some(doubt) = health.doubt.filter(|doubt| *doubt != Doubt::NotStopped) {
+        write_field("problem", &format!("the leader {doubt}"), TextStyle::Bad);
+    }
+    if let Some(WorkProblem::DoesNotStop(stop)) = &health.work_problem {
+        write_field("problem", &stop.to_string(), TextStyle::Bad);
+    }
+    if let Some(failures) = &health.failures {
+        let often = match failures.count {
+            1 => String::new(),
+            count => format!("at least {count} times in five minutes, last "),
+        };
+        let at = time_and_age(failures.last.to.map(|to| to.to_string()).as_deref(), wall_us);
+        write_field(
+            if failures.are_clean_exits() { "exited" } else { "failed" },
+            &format!("{often}on {}, at {at}: {}", failures.last.identity, failures.reason),
+            if failures.is_ongoing { TextStyle::Bad } else { TextStyle::Warn },
+        );
+    }
+}
+
+/// Who holds each slot from 1 on; `None` without `exec --limit`.
+fn slot_holders(slots: &[ElectionSummary]) -> Option<String> {
+    let holders =
+        slots.iter().zip(1_usize..).map(|(slot, number)| format!("slot {number}: {}", leader_cell(slot)));
+    (!slots.is_empty()).then(|| holders.collect::<Vec<_>>().join(", "))
+}
+
+fn slot_findings(slots: &[ElectionSummary]) -> Vec<Finding> {
+    health::findings(slots.iter().map(|slot| (slot.election.as_str(), &slot.health)))
+}
+
 /// Summarizes the report in one line. `wall_us` is this host's Unix time.
-pub(super) fn line(report: &Report, wall_us: u64) -> String {
+pub(super) fn line(report: &Report, slots: &[ElectionSummary], wall_us: u64) -> String {
     let at = timestamp(wall_us);
     let term = report.term.map_or_else(String::new, |term| format!(", term {term}"));
     let non_members = report
@@ -92,9 +139,15 @@ pub(super) fn line(report: &Report, wall_us: u64) -> String {
     let non_members: Vec<_> =
         non_members.map(|voter| format!(", {} {}", voter.name, voter.state.as_str())).collect();
     let pause = report.pause.as_ref().map_or_else(String::new, |pause| format!(", {}", pause.sentence()));
-    let work = report.unready_work().map_or_else(String::new, |state| format!(", work {state}"));
+    let work = match (&report.health.work_problem, report.health.ongoing_failures()) {
+        (Some(WorkProblem::NotReady(state)), _) => format!(", work {}", state.word()),
+        (Some(WorkProblem::DoesNotStop(_)), _) => ", work does not stop".to_owned(),
+        (None, failures) => failures.map_or_default(|failures| format!(", before that {}", failures.reason)),
+    };
+    let slots = slot_holders(slots).map_or_default(|holders| format!("; {holders}"))
+        + &findings::summary(&slot_findings(slots));
     format!(
-        "{at}{}{term}{work}{pause}; {}{}{}\n",
+        "{at}{}{term}{work}{pause}{slots}; {}{}{}\n",
         leader_summary(report),
         voter_summary(report),
         non_members.concat(),
@@ -116,6 +169,7 @@ pub(in crate::cli) fn leader_summary(report: &Report) -> String {
     let quorum = format_quorum(report);
 
     match report.state {
+        _ if report.health.condition == Condition::Free => "none: slot 0 is free".to_owned(),
         State::Leading => report.leader.as_ref().map_or_else(String::new, LeaderReport::name),
         State::Unclear => format!(
             "unclear: {held} of {voters} voters visibly hold {}, term {last_term}, and the unreadable voters may hold it, too",
@@ -136,11 +190,7 @@ pub(in crate::cli) fn leader_summary(report: &Report) -> String {
         State::Vacant if report.are_voters_new => {
             "none yet: the first leader is elected about one TTL after a candidate has started".to_owned()
         }
-        State::Vacant => {
-            "none: too few voters can vote yet in an election. A running candidate lets them join within one \
-             or two TTLs, or logs why not. A lock may not have to wait"
-                .to_owned()
-        }
+        State::Vacant => format!("none: {TOO_FEW_CAN_VOTE}. A lock may not have to wait"),
         State::NoQuorum => {
             let answering = report.voters_answering;
             format!(
@@ -151,8 +201,10 @@ pub(in crate::cli) fn leader_summary(report: &Report) -> String {
 }
 
 pub(super) fn leader_style(report: &Report) -> TextStyle {
-    match report.state {
-        State::Leading => TextStyle::Good,
+    match report.health.condition {
+        Condition::Led if report.health.doubt.is_none() => TextStyle::Good,
+        Condition::Free => TextStyle::None,
+        Condition::Paused => TextStyle::Warn,
         _ if report.are_voters_new => TextStyle::None,
         _ => TextStyle::Bad,
     }

@@ -2,6 +2,7 @@
 
 mod failures;
 mod freshness;
+mod health;
 mod silence;
 mod timeline;
 
@@ -60,7 +61,7 @@ fn page_explains_reserved_name() {
     let candidate = Launch::new("one", voters.urls(), TTL).start();
     let mut page = open(&candidate);
     page.wait_for_text(
-        "Held on the former server of a voter's address. If the move is intended, stop that server.",
+        "Held on the former server of a voter's address; if the move is intended, stop that server.",
     );
     let text = page.text();
     assert!(!text.contains("another client") && !text.contains("Nobody leads"), "{text}");
@@ -317,10 +318,16 @@ fn set_page_has_filterable_table() {
         let leader = json!({"identity": format!("orders-{}", number % 3), "cluster": "west", "term": number});
         let role = if number % 3 == 1 { "leader" } else { "standby" };
         let leader = if number == 7 { json!(null) } else { leader };
-        json!({"election": format!("shard-{number}"), "role": role, "phase": "observing", "leader": leader})
+        let condition = if number == 7 { "vacant" } else { "led" };
+        json!({"election": format!("shard-{number}"), "role": role, "phase": "observing", "leader": leader,
+            "condition": condition})
     };
     let elections: Vec<_> = (0..500).map(election).collect();
-    show(&mut page, &json!({"identity": "orders-1", "elections": elections}));
+    let overview = json!({"headline": "Without a leader: 1 of 500", "isFault": true});
+    show(
+        &mut page,
+        &json!({"identity": "orders-1", "elections": elections, "findings": [], "overview": overview}),
+    );
     let text = page.text();
     for expected in
         ["Without a leader: 1 of 500", "(leads 167 of 500)", "200 of 500 are shown", "orders-2 in west"]
@@ -344,10 +351,6 @@ fn set_page_has_filterable_table() {
     page.evaluate("document.querySelectorAll('#elections tbody a')[1].focus()");
     page.evaluate("find('filter').value = 'shard-490'; find('filter').dispatchEvent(new Event('input'))");
     assert_eq!(page.evaluate("document.activeElement.textContent"), "shard-490", "the focus follows its row");
-
-    let paused = json!({"election": "orders", "role": "standby", "phase": "paused", "leader": null});
-    show(&mut page, &json!({"identity": "orders-1", "elections": [paused]}));
-    assert!(page.text().contains("Paused: 1 of 1"), "{}", page.text());
 }
 
 /// The voters are marked by hand, because the command stays at no stage for long.

@@ -86,3 +86,34 @@ fn current_version_joins_set_of_last_release() {
 fn last_release_joins_set_of_current_version() {
     shares_and_pauses_a_set(Current, Last);
 }
+
+#[test]
+#[ignore = "tier 2"]
+fn slow_stop_is_reported_next_to_the_last_release() {
+    const TTL: Duration = Duration::from_secs(10);
+    let stop_slowly = |[leading, waiting]: [Program; 2]| {
+        let Some(mut rollout) = Last.built().map(|_| Rollout::on(Voters::warmed_up(3, TTL), TTL)) else {
+            return;
+        };
+        let work = ["sh", "-c", "trap '' TERM; while :; do sleep 1; done"];
+        let launch =
+            Launch::exec("slow", rollout.voters.urls(), TTL, &[], &work).with_program(leading.path());
+        let leader = launch.environment("QUORATE_TIMING_DRAIN_TIMEOUT", "10m").start();
+        eventually("its work is ready", || leader.status()["work"] == "ready");
+        rollout.start(waiting);
+        let to = format!("--to={}", rollout.agents[0].identity);
+        eventually("it is able", || rollout.command(Current, &["switchover", "--dry-run", &to]).0 == Some(0));
+
+        let (code, printed) = rollout.command(Current, &["switchover", &to, "--ready-timeout=1s"]);
+        assert!(code == Some(75) && printed.contains("the request still stands"), "{printed}");
+        assert_eq!(printed.contains("was asked to stop its work"), leading == Current, "{printed}");
+        let status = rollout.json(Last, "status");
+        assert_eq!(status["candidates"].as_array().unwrap().len(), 2, "{status}");
+        assert_eq!([&status["work"], &rollout.agents[0].status()["work"]], ["stopping"; 2]);
+    };
+    std::thread::scope(|scope| {
+        for order in Program::BOTH_ORDERS {
+            scope.spawn(move || stop_slowly(order));
+        }
+    });
+}

@@ -12,7 +12,7 @@ use quorate_redis::{NotesKey, Scope, Selection, VoterError};
 use quorate_runtime::{HistoryEntry, Leader};
 
 use crate::history::bucket::Bucket;
-use crate::history::query::read_all;
+use crate::history::query::{by_election, read_all};
 use crate::notes::store::{NoteStore, Responses};
 use crate::operator_requests::OperatorRequests;
 use crate::operator_requests::store::requests_key;
@@ -61,11 +61,9 @@ impl<'a> BulkReader<'a> {
         requests
     }
 
-    /// The latest leadership of each election that the history still has.
-    pub async fn last_tenures(&mut self) -> BTreeMap<String, HistoryEntry> {
-        let mut tenures = read_all(self.store, &mut self.voters).await;
-        tenures.sort_by_key(|tenure| tenure.term);
-        tenures.into_iter().map(|tenure| (tenure.election.clone(), tenure)).collect()
+    /// The leaderships of each election that has a history, sorted by term.
+    pub async fn histories(&mut self) -> BTreeMap<String, Vec<HistoryEntry>> {
+        by_election(read_all(self.store, &mut self.voters).await)
     }
 
     /// The sets that have candidates.

@@ -292,13 +292,14 @@ impl Steering {
         let has_new_role = self.local.candidate.leads != led && self.has_rival();
         let has_taken_over = has_new_role && self.leads_after_expiry(now);
         let has_stepped_down = has_new_role && led == Some(true);
-        self.pending_actions.must_notify_peers |= has_taken_over;
+        let has_new_stops = self.local.refresh_stops(&self.entries, now);
+        self.pending_actions.must_notify_peers |= has_taken_over || has_new_stops;
         if has_changed {
             let me = &self.local.candidate;
             tracing::debug!(election = %self.directory.candidate_info().election, unable = me.unable,
                 wants_back = me.wants_back, "steering: the status of this candidate has changed");
         }
-        self.refresh_work(requests, now) || has_changed || has_taken_over || has_stepped_down
+        self.refresh_work(requests, now) || has_changed || has_taken_over || has_stepped_down || has_new_stops
     }
 
     fn leads_after_expiry(&self, now: Moment) -> bool {
@@ -383,11 +384,10 @@ impl Steering {
                     .max(self.rebalancer.as_deref().map_or(MIN_PROPAGATION, Rebalancer::min_interval)),
             ),
             (false, _) => waiting(self.voter_timeout()),
-            (true, PendingActions { awaits_successor_status, .. })
-                if awaits_successor_status || awaits_work =>
-            {
-                waiting(TICK.min(regular))
-            }
+            (true, PendingActions { awaits_successor_status: true, .. }) => waiting(TICK.min(regular)),
+            (true, _) if awaits_work => waiting(
+                TICK.max(self.rebalancer.as_deref().map_or(TICK, Rebalancer::min_interval)).min(regular),
+            ),
             (true, _) => NextRead::Regular(regular),
         }
     }

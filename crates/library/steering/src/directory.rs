@@ -13,18 +13,19 @@ use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
 use quorate_proto::{Moment, Term};
-use quorate_redis::check_election;
+use quorate_redis::{MAX_SLOTS, check_election, slot_name, without_slot};
 use quorate_runtime::{
     Absence, CandidateControl, CandidateInfo, Cause, ElectionHandle, ElectionProgress, ElectionTask,
     ElectionView, Ending, FailureCause, MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier,
-    WorkEvent, WorkHandle, WorkState,
+    WorkEvent, WorkHandle,
 };
 use tokio::sync::watch;
 
 use self::resignations::Resignations;
 use crate::revision::RevisionStatus;
 use crate::rollout::WorkPolicy;
-use crate::roster::{CandidateStatus, Roster};
+use crate::roster::stops::SlowStop;
+use crate::roster::{CandidateStatus, LeaderWork, Roster};
 use crate::switchover::queue::SwitchoverQueue;
 
 /// A candidate that resigns one election of a set stays out for the TTL divided by this value. That is enough
@@ -63,13 +64,14 @@ impl ElectionEntry {
         self.roster.borrow().present(now).cloned().collect()
     }
 
-    /// The work state of the leader in `view`, whether local or remote; `None` if no leader reports one.
+    /// What the leader in `view` reports about its work, whether that leader is local or remote.
     #[must_use]
-    pub fn leader_work(&self, view: &ElectionView, now: Moment) -> Option<WorkState> {
+    pub fn leader_work(&self, view: &ElectionView, now: Moment) -> LeaderWork {
         if view.holds(now) {
-            return view.work_state(now);
+            return LeaderWork { state: view.work_state(now), slow_stop: SlowStop::own(view, now) };
         }
-        self.roster.borrow().work_state(self.name(), &view.leader(now)?, now)
+        let Some(leader) = view.leader(now) else { return LeaderWork::default() };
+        LeaderWork::published(self.roster.borrow().present(now), self.name(), &leader)
     }
 
     /// Makes the history show `term` as lapsed, although the lease will be released: the program that held it
@@ -289,12 +291,12 @@ impl Directory {
         self.shared.entries.borrow().get(&check_election(election).ok()?).cloned()
     }
 
-    /// For a name with several holders, the elections of all slots but slot 0.
+    /// All slots of this election's name, in their order. Without `exec --limit`, that is only the election itself.
     #[must_use]
-    pub fn extra_slots(&self, checked_name: &str) -> Vec<Arc<ElectionEntry>> {
+    pub fn slots(&self, election: &str) -> Vec<Arc<ElectionEntry>> {
         let entries = self.shared.entries.borrow();
-        let slot = |slot| entries.get(&quorate_redis::slot_name(checked_name, slot)).cloned();
-        (1..quorate_redis::MAX_SLOTS).map_while(slot).collect()
+        let slot = |slot| entries.get(&slot_name(without_slot(election), slot)).cloned();
+        (0..MAX_SLOTS).map_while(slot).collect()
     }
 
     /// Merges the streams that `make_stream` returns for each election, also for those that join later.

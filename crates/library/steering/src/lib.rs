@@ -18,8 +18,8 @@
 //! | modules | what they do |
 //! |---|---|
 //! | `node`, `scheduler` | assemble elections, and batch the reads of all candidacies |
-//! | `candidacy`, `set_status`, `directory` | steer one election or set, and show it to the rest of the process |
-//! | `rollout`, `balance`, `placement`, `switchover`, `pause`, `readiness`, `crash_release`, `bulk_read` | implement one feature each |
+//! | `candidacy`, `set_status`, `overview`, `directory` | steer one election or set, and show it to the rest of the process |
+//! | `rollout`, `balance`, `placement`, `switchover`, `pause`, `readiness`, `health`, `crash_release`, `bulk_read` | implement one feature each |
 //! | `history`, `roster`, `revision`, `operator_requests` | define the notes. `Bucket`, `RosterStore` and `RequestStore` know their keys |
 //! | `churn` | classifies the changes of leader in the history |
 //! | `notes`, `pacing` | know no feature. `NoteStore` reads and writes any list at all voters, and returns their `Responses` |
@@ -30,10 +30,12 @@ mod candidacy;
 pub mod churn;
 mod crash_release;
 mod directory;
+pub mod health;
 mod history;
 mod node;
 mod notes;
 mod operator_requests;
+mod overview;
 mod pacing;
 mod pause;
 mod placement;
@@ -50,7 +52,7 @@ pub use self::candidacy::local_candidate::Preference;
 pub use self::directory::{Directory, ElectionEntries, ElectionEntry, Mode};
 pub use self::history::format_gap;
 pub use self::history::query::{
-    read as read_history, read_last_failure, read_settled as read_settled_history,
+    read as read_history, read_by_election as read_histories, read_settled as read_settled_history,
     replicate as replicate_history,
 };
 pub use self::node::{ElectionSet, JoinedElection, Node};
@@ -58,16 +60,19 @@ pub use self::notes::digest::Digest;
 pub use self::notes::store::NoteStore;
 pub use self::operator_requests::store::{ReplaceOutcome, RequestStore, StoredPause};
 pub use self::operator_requests::{MAX_PAUSES, OperatorRequests, PauseRequest, Switchover, SwitchoverCause};
+pub use self::overview::{LockCounts, TOO_FEW_CAN_VOTE};
 pub use self::pause::PauseRules;
 pub use self::placement::rule::HandoverReason;
 pub use self::revision::{MAX_TRIALS, RevisionStanding, RevisionStatus};
 pub use self::rollout::{Revision, TrialTimeout, WorkPolicy};
 pub use self::roster::cluster_fingerprint::{AMBIGUOUS_CLUSTERS, ClusterFingerprint, InCluster};
+pub use self::roster::stops::SlowStop;
 pub use self::roster::store::RosterStore;
-pub use self::roster::{CandidateStatus, Roster};
-pub use self::set_status::{LeaderKnowledge, SetStatus};
+pub use self::roster::{CandidateStatus, LeaderWork, Roster};
+pub use self::set_status::{ElectionStatus, SetStatus};
 pub use self::switchover::queue::{SwitchoverQueue, switchover_channel};
 pub use self::switchover::refusal::SwitchoverError;
+pub use self::switchover::standing::StandingRequest;
 pub use self::switchover::work_wait::{AwaitedWork, WorkOutcome, unready_leader};
 pub use self::switchover::{
     Succession, SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, begin as begin_switchover,

@@ -271,10 +271,10 @@ impl OperatorRequests {
         self.active_shared_request_count(now) < MAX_REQUESTS
     }
 
-    /// The pause of this election, and when it ends.
+    /// The pause of this election, and when it ends. The pause of a name applies to all its slots.
     #[must_use]
     pub fn pause(&self, election: &str, now: Moment) -> Option<(Pause, Moment)> {
-        let own_pause = self.pause_with_end(Some(election), now);
+        let own_pause = self.pause_with_end(Some(quorate_redis::without_slot(election)), now);
         let prefix_pause = self.global_pause(now);
         match (own_pause, prefix_pause) {
             (Some(one), Some(other)) => Some(if one.1.is_before(other.1) { other } else { one }),

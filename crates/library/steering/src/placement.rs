@@ -172,7 +172,7 @@ impl SteeringEntries {
             if requests.concerns(election) {
                 decision.pending_actions.decision_may_change = true;
                 // The pause of a name applies to all its slots.
-                let pause = requests.all().pause(quorate_redis::without_slot(election), now);
+                let pause = requests.all().pause(election, now);
                 let switchover = requests.all().switchover(election, now);
                 decision.apply(election, entry, pause.as_ref(), switchover);
             } else {

@@ -2,6 +2,7 @@
 
 pub(crate) mod cluster_fingerprint;
 pub(crate) mod reading;
+pub(crate) mod stops;
 pub(crate) mod store;
 pub(crate) mod work;
 
@@ -16,6 +17,7 @@ use quorate_runtime::{Leader, WorkState, printable};
 use serde::{Deserialize, Serialize};
 
 use self::cluster_fingerprint::ClusterFingerprint;
+use self::stops::{SlowStop, StopsNote};
 use self::work::{PublishedWorkState, WorkNote};
 use crate::churn::pods::PodNote;
 use crate::notes::digest::Digest;
@@ -98,6 +100,34 @@ pub struct CandidateStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub(crate) backoffs: Option<Box<[Digest]>>,
+    /// The elections whose work does not stop here.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
+    pub(crate) stops: Option<Box<StopsNote>>,
+}
+
+/// What a leader reports about its work.
+#[derive(Clone, Debug, Default)]
+pub struct LeaderWork {
+    /// The state of the work; `None` if the leader has no command, or its command has completed.
+    pub state: Option<WorkState>,
+    /// Set if the work was asked to stop long ago.
+    pub slow_stop: Option<SlowStop>,
+}
+
+impl LeaderWork {
+    /// What `leader` has published in its status among `candidates`.
+    pub fn published<'a>(
+        candidates: impl Iterator<Item = &'a CandidateStatus> + Clone,
+        election: &str,
+        leader: &Leader,
+    ) -> Self {
+        let status = CandidateStatus::for_leader(candidates.clone(), election, leader);
+        Self {
+            state: status.and_then(|status| status.work_state(election, leader.term)),
+            slow_stop: SlowStop::published(candidates, election, leader.term),
+        }
+    }
 }
 
 impl CandidateStatus {
@@ -139,7 +169,7 @@ impl CandidateStatus {
 
     /// Serializes the status, dropping the least important fields until it fits the voters' size limit.
     pub(crate) fn note(&self, ttl: Duration) -> Note {
-        let shorten: [fn(&mut Self); 12] = [
+        let shorten: [fn(&mut Self); 13] = [
             |status| status.kept_ms = None,
             |status| status.backoffs = None,
             |status| status.leads = None,
@@ -150,6 +180,7 @@ impl CandidateStatus {
             |status| status.revision.iter_mut().for_each(RevisionNote::shorten),
             |status| status.revision.iter_mut().for_each(|note| note.keep_reports(0)),
             |status| status.cluster = None,
+            |status| status.stops = None,
             |status| status.work = None,
             |status| status.revision = None,
         ];
@@ -265,7 +296,7 @@ impl Roster {
     }
 
     /// The candidates whose status has not expired.
-    pub fn present(&self, now: Moment) -> impl Iterator<Item = &CandidateStatus> {
+    pub fn present(&self, now: Moment) -> impl Iterator<Item = &CandidateStatus> + Clone {
         self.0.iter().filter(move |(_, ends)| now.is_before(*ends)).map(|(candidate, _)| candidate)
     }
 }

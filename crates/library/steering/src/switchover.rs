@@ -2,6 +2,7 @@
 
 pub(crate) mod queue;
 pub(crate) mod refusal;
+pub(crate) mod standing;
 mod target;
 pub(crate) mod work_wait;
 
@@ -17,6 +18,7 @@ use crate::history::format_gap;
 use crate::notes::store::NoteStore;
 use crate::operator_requests::store::RequestStore;
 use crate::operator_requests::{OperatorRequests, Switchover, TOMBSTONE_TTL};
+use crate::roster::stops::SlowStop;
 use crate::roster::store::RosterStore;
 use crate::roster::{CandidateStatus, Roster};
 
@@ -48,15 +50,21 @@ pub struct SwitchoverPlan {
     pub from: Leader,
     /// Who is to lead next.
     pub to: CandidateStatus,
+    /// Set if the leader was asked to stop its work long ago.
+    pub slow_stop: Option<SlowStop>,
 }
 
 impl SwitchoverPlan {
     /// Describes the planned switchover, for the output of a dry run.
     #[must_use]
     pub fn message(&self) -> String {
-        let Self { from, to } = self;
+        let Self { from, to, slow_stop } = self;
         let identity = from.identity.as_deref().unwrap_or("unknown");
-        format!("{} is able to lead, and would take over from {identity}, term {}", to.identity, from.term)
+        let delay = slow_stop.as_ref().map_or_default(|stop| format!("; but {stop}"));
+        format!(
+            "{} is able to lead, and would take over from {identity}, term {}{delay}",
+            to.identity, from.term
+        )
     }
 }
 
@@ -102,7 +110,7 @@ impl Succession<'_> {
     /// Compares the observed succession with `plan`.
     #[must_use]
     pub fn outcome(&self, plan: &SwitchoverPlan) -> SwitchoverOutcome {
-        let SwitchoverPlan { from, to } = plan;
+        let SwitchoverPlan { from, to, .. } = plan;
         let name = |leader: &Leader| leader.identity.clone().unwrap_or_else(|| "unknown".to_owned());
         let nobody_led_ms = leaderless_time_before(self.history, self.election, self.next.term);
         let gap = nobody_led_ms.map_or_else(String::new, |ms| format!("; nobody led for {}", format_gap(ms)));
@@ -203,7 +211,8 @@ pub(crate) async fn prepare(
             && target::check_names(&candidates, now, &request.to).is_ok()
     };
     let from = read_leader.await.filter(is_new_rival).unwrap_or(from);
-    Ok((SwitchoverPlan { from, to }, requests))
+    let slow_stop = SlowStop::published(roster.present(now), election, from.term);
+    Ok((SwitchoverPlan { from, to, slow_stop }, requests))
 }
 
 /// Writes the request to the voters, unless it is a dry run.
@@ -215,7 +224,7 @@ pub(crate) async fn publish(
     switchover_request: &SwitchoverRequest,
 ) -> Result<SwitchoverPlan, SwitchoverError> {
     if !switchover_request.is_dry_run {
-        let SwitchoverPlan { from, to } = &plan;
+        let SwitchoverPlan { from, to, .. } = &plan;
         let identity = to.identity.clone();
         let to = to.id.clone();
         let by = switchover_request.by.clone();
@@ -261,7 +270,7 @@ mod tests {
 
     #[test]
     fn switchover_fails_if_target_leads_only_briefly() {
-        let plan = SwitchoverPlan { from: leader("a"), to: candidate("b", None) };
+        let plan = SwitchoverPlan { from: leader("a"), to: candidate("b", None), slow_stop: None };
         let of_term = |identity, term| {
             let mut one = leader(identity);
             one.term = term;

@@ -8,9 +8,9 @@ use quorate_host::clock;
 use quorate_proto::Term;
 use quorate_runtime::{HistoryEntry, Leader};
 use quorate_steering::{
-    AwaitedWork, CandidateStatus, OperatorRequests, RequestStore, RosterStore, Succession, SwitchoverError,
-    SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, WorkOutcome, begin_switchover,
-    leaderless_time_before, read_history, unready_leader,
+    AwaitedWork, CandidateStatus, OperatorRequests, RequestStore, RosterStore, SlowStop, StandingRequest,
+    Succession, SwitchoverError, SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, WorkOutcome,
+    begin_switchover, leaderless_time_before, read_history, unready_leader,
 };
 use serde::Serialize;
 
@@ -21,6 +21,11 @@ use crate::status::report::State;
 
 /// How long to wait for work to stop: the maximum `timing.drainTimeout` plus a TTL.
 const WORK_STOP_TIMEOUT: Duration = Duration::from_mins(70);
+/// How long a switchover waits for the leader's work to stop, however short its timeout is. A leader has published a
+/// slow stop by then.
+const MIN_STOP_WAIT: Duration = SlowStop::THRESHOLD.saturating_add(Duration::from_secs(2));
+/// The time between two reads of the leader's status during a slow stop.
+const SLOW_STOP_READ_INTERVAL: Duration = Duration::from_secs(1);
 /// How many TTLs without a leader to wait before concluding that no candidate will take over.
 const MAX_LEADERLESS_TTLS: u32 = 2;
 /// How long to wait for the next leader to record the length of the leaderless gap.
@@ -33,7 +38,7 @@ pub struct SwitchoverOptions<'a> {
     pub to: &'a str,
     /// Only find out whether the candidate could lead.
     pub is_dry_run: bool,
-    /// How long to wait until the candidate's work is ready.
+    /// How long to wait until the leader's work has stopped, and then until the candidate's work is ready.
     pub ready_timeout: Duration,
 }
 
@@ -42,6 +47,8 @@ pub struct SwitchoverOptions<'a> {
 pub enum SwitchoverEvent<'a> {
     /// The leader has not stopped its work yet.
     LeaderIsStopping,
+    /// The leader was asked to stop its work long ago.
+    StopIsSlow(&'a SlowStop),
     /// The chosen candidate leads, and its work is not ready yet.
     WaitingForWork {
         /// The candidate's identity.
@@ -80,6 +87,9 @@ pub enum SwitchoverFailure {
     /// The switchover has not begun, or was undone.
     #[error(transparent)]
     Refused(SwitchoverError),
+    /// The leader's work has not stopped in time. The switchover goes on without the command.
+    #[error("{0}")]
+    StillStopping(Box<StandingRequest>),
     /// The previous leader still leads, or nobody has taken over.
     #[error("nobody has taken over from {from}: {to} has dropped out, or `quorate status` says why")]
     NotTakenOver {
@@ -135,7 +145,7 @@ pub async fn switch_over(
     let (outcome, leader) = if is_dry_run {
         (SwitchoverOutcome { is_done: true, message: plan.message(), nobody_led_ms: None }, None)
     } else {
-        wait_for_outcome(&client, &plan, ready_timeout, &mut progress).await.ok_or_else(|| {
+        wait_for_outcome(&client, &plan, ready_timeout, &mut progress).await?.ok_or_else(|| {
             let from = plan.from.identity.as_deref().unwrap_or("unknown").to_owned();
             SwitchoverFailure::NotTakenOver { from, to: to.to_owned() }
         })?
@@ -172,11 +182,14 @@ async fn wait_for_outcome(
     plan: &SwitchoverPlan,
     ready_timeout: Duration,
     progress: &mut impl FnMut(SwitchoverEvent<'_>),
-) -> Option<(SwitchoverOutcome, Option<Leader>)> {
+) -> Result<Option<(SwitchoverOutcome, Option<Leader>)>, SwitchoverFailure> {
     let mut last_term = plan.from.term;
+    let mut stop_wait = StopWait { plan, timeout: ready_timeout, last_read: None, is_reported: false };
     let mut outcome = None;
     for _ in 0..Succession::MAX_TERMS {
-        let Some(next) = &wait_for_next_leader(client, last_term, progress).await else { break };
+        let Some(next) = &wait_for_next_leader(client, last_term, &mut stop_wait, progress).await? else {
+            break;
+        };
         let work = wait_for_work(client, &plan.to, next, true, ready_timeout, progress).await;
         let history = settled_history(client, next, work).await;
 
@@ -194,7 +207,7 @@ async fn wait_for_outcome(
         last_term = next.term;
     }
 
-    outcome
+    Ok(outcome)
 }
 
 /// Handles a chosen candidate that already leads. A repeated switchover still waits until the work is ready.
@@ -206,8 +219,12 @@ async fn confirm_leader(
     progress: &mut impl FnMut(SwitchoverEvent<'_>),
 ) -> SwitchoverReport {
     let roster_store = RosterStore::for_leader(&client.note_store, Some(&leader)).await;
-    let work = match unready_leader(&roster_store, &client.election, &leader).await {
-        Some(chosen) if !options.is_dry_run => {
+    let (unready, slow_stop) = tokio::join!(
+        unready_leader(&roster_store, &client.election, &leader),
+        roster_store.slow_stop(&client.election, leader.term)
+    );
+    let work = match unready {
+        Some(chosen) if !options.is_dry_run && slow_stop.is_none() => {
             wait_for_work(client, &chosen, &leader, false, options.ready_timeout, progress).await
         }
         _ => WorkOutcome::Ready,
@@ -218,8 +235,9 @@ async fn confirm_leader(
         from: leader.clone(),
         leader: (work != WorkOutcome::Ended).then_some(leader),
         nobody_led_ms: None,
-        is_done: work == WorkOutcome::Ready,
-        message: work.append_work_problem(message),
+        is_done: work == WorkOutcome::Ready && slow_stop.is_none(),
+        message: slow_stop
+            .map_or_else(|| work.append_work_problem(message), |stop| format!("{message}; but {stop}")),
     }
 }
 
@@ -228,8 +246,9 @@ async fn confirm_leader(
 async fn wait_for_next_leader(
     client: &AdminClient,
     last_term: Term,
+    stop_wait: &mut StopWait<'_>,
     progress: &mut impl FnMut(SwitchoverEvent<'_>),
-) -> Option<Leader> {
+) -> Result<Option<Leader>, SwitchoverFailure> {
     let begun = clock::now().at;
     let mut last_leader_seen = begun;
     let mut is_reported = false;
@@ -241,10 +260,10 @@ async fn wait_for_next_leader(
             tokio::join!(client.poll(), RequestStore(&client.note_store).read(&mut requests));
         let now = clock::now().at;
         match leader(&report) {
-            Some(next) if next.term > last_term => return Some(next),
+            Some(next) if next.term > last_term => return Ok(Some(next)),
             // The switchover request is gone and the old leader remains, so the switchover was dropped. A
             // successor also removes the request, but only after it leads.
-            Some(_) if is_over => return None,
+            Some(_) if is_over => return Ok(None),
             _ => is_over = is_read && requests.switchover(&client.election, now).is_none(),
         }
 
@@ -255,13 +274,59 @@ async fn wait_for_next_leader(
         if now.observer_elapsed(last_leader_seen) >= client.voters.ttl * MAX_LEADERLESS_TTLS
             || waited >= WORK_STOP_TIMEOUT
         {
-            return None;
+            return Ok(None);
         }
 
-        if waited >= REPORT_WAIT_AFTER && !std::mem::replace(&mut is_reported, true) {
+        if report.term == Some(stop_wait.plan.from.term) {
+            stop_wait.check(client, waited, progress).await?;
+        }
+        if waited >= REPORT_WAIT_AFTER && !stop_wait.is_reported && !std::mem::replace(&mut is_reported, true)
+        {
             progress(SwitchoverEvent::LeaderIsStopping);
         }
         tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// The wait for the work of the leader that hands over.
+struct StopWait<'a> {
+    plan: &'a SwitchoverPlan,
+    timeout: Duration,
+    /// How long the command had waited when it last read the leader's status.
+    last_read: Option<Duration>,
+    /// Whether the slow stop has been reported.
+    is_reported: bool,
+}
+
+impl StopWait<'_> {
+    /// Reports a slow stop once, and fails if the stop is slow and the timeout is over.
+    async fn check(
+        &mut self,
+        client: &AdminClient,
+        waited: Duration,
+        progress: &mut impl FnMut(SwitchoverEvent<'_>),
+    ) -> Result<(), SwitchoverFailure> {
+        let is_slow = self.plan.slow_stop.is_some() || waited >= MIN_STOP_WAIT;
+        let is_over = waited >= self.timeout;
+        let is_due = self.last_read.is_none_or(|last| waited >= last + SLOW_STOP_READ_INTERVAL);
+        if !is_slow || !is_due || self.is_reported && !is_over {
+            return Ok(());
+        }
+        self.last_read = Some(waited);
+
+        let roster_store = RosterStore::for_leader(&client.note_store, Some(&self.plan.from)).await;
+        let Some(request) = StandingRequest::read(&roster_store, &client.election, &self.plan.from).await
+        else {
+            return Ok(());
+        };
+        if is_over {
+            return Err(SwitchoverFailure::StillStopping(Box::new(request)));
+        }
+        if let Some(stop) = &request.slow_stop {
+            self.is_reported = true;
+            progress(SwitchoverEvent::StopIsSlow(stop));
+        }
+        Ok(())
     }
 }
 

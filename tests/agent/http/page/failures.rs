@@ -23,7 +23,7 @@ fn set_page_names_the_shard_that_crashes_and_the_reason() {
         .map(|name| Launch::exec(name, voters.urls(), TTL, &[], &work).election("shard-{0..2}").start());
     let page = &mut open(&members[0]);
     page.wait_for_text("shard-2: The command failed (exit code 3).");
-    wait_for_text_in(page, "leader", "Work interrupted recently: 1 of 3");
+    wait_for_text_in(page, "leader", "Work fails: 1 of 3");
     wait_for_text_in(page, "elections", "times in five minutes, last at ");
     wait_for_text_in(page, "elections", "waits to restart");
     eventually("both candidates are marked", || {

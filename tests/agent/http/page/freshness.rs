@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local_redis::RestartData;
-use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, throughout};
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::process::{quorate, stdout_of};
 use serde_json::json;
@@ -238,27 +238,30 @@ fn leader_without_a_quorum_does_not_look_healthy() {
     }
 }
 
-/// The statuses are edited, because a real candidate passes through these states within seconds.
 #[test]
 #[ignore = "tier 3: needs Chromium"]
 fn page_says_why_a_lease_is_in_doubt() {
-    let voters = Voters::warmed_up(3, TTL);
-    let (leader, standby, mut page) = standby_page(&voters);
-    let (mut unrenewed, mut stopping, mut cut_off) = (leader.status(), leader.status(), standby.status());
-    unrenewed["validityRemainingMs"] = json!(4000);
-    stopping["phase"] = json!("stopping");
-    for voter in [1, 2] {
-        cut_off["voter"][voter]["reachable"] = json!(false);
-    }
-    for (status, headline) in [
-        (unrenewed, "beta has not renewed for 6 s"),
-        (stopping, "beta is stepping down"),
-        (cut_off, "beta may still lead"),
-    ] {
-        show(&mut page, &status);
-        page.wait_for_text(headline);
-        assert_eq!(page.evaluate("document.querySelectorAll('.good, .bar.current').length"), 0, "{headline}");
-    }
+    let mut voters = Voters::warmed_up(3, TTL);
+    let work = ["sh", "-c", "trap '' TERM; while :; do sleep 1; done"];
+    let leader = Launch::exec("beta", voters.urls(), TTL, &[], &work).start();
+    let mut page = open(&leader);
+    eventually("its work is ready", || leader.status()["work"] == "ready");
+    let standby = Launch::new("alpha", voters.urls(), TTL).start();
+    eventually("it sees the leader", || standby.sees_leader("beta"));
+    leader.signal(Signal::SIGTERM);
+    page.wait_for_text("beta is stepping down");
+    assert_eq!(page.evaluate("document.querySelectorAll('#candidates .good, .bar.current').length"), 0);
+
+    // The standby passes through this state within seconds, so the page gets a copy.
+    voters.servers[1..].iter_mut().for_each(quorate_local_redis::LocalServer::kill);
+    let mut cut_off = json!(null);
+    eventually("the standby has lost its quorum", || {
+        cut_off = standby.status();
+        cut_off["doubt"] == "may still lead"
+    });
+    show(&mut page, &cut_off);
+    page.wait_for_text("beta may still lead");
+    assert_eq!(page.evaluate("document.querySelectorAll('.good, .bar.current').length"), 0);
 }
 
 #[test]
@@ -283,18 +286,36 @@ fn page_recovers_from_json_that_is_no_status() {
 fn slow_answers_do_not_make_the_page_flap() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("one", voters.urls(), TTL).start();
-    let link = Forwarder::to(agent.address.port());
-    let mut page = Browser::open(&format!("http://127.0.0.1:{}/", link.port()));
+    let mut page = open(&agent);
     page.wait_for_text("one leads");
-    for (answer_ms, shown) in [(2500, "one leads"), (3600, "Answers take over 3 s")] {
-        link.delay(Duration::from_millis(answer_ms / 2));
-        page.wait_for_text(shown);
-        record_headlines(&mut page);
-        throughout(Duration::from_millis(3 * answer_ms), || {
-            assert_eq!(page.evaluate("headlines"), json!([]));
-        });
+    page.evaluate(
+        "var requests = 0, answerMs = 0, realFetch = fetch;
+        fetch = (url, { signal }) => new Promise((resolve, reject) => {
+          requests += 1;
+          signal.onabort = () => reject(signal.reason);
+          const delay = answerMs;
+          realFetch(url).then((answer) => setTimeout(resolve, delay, answer));
+        })",
+    );
+    let requests = |page: &mut Browser| page.evaluate("requests").as_u64().unwrap();
+    // The second answer of the last pair comes after the page's timeout.
+    for (answers_ms, shown) in [([1000, 4000], "one leads"), ([200, 7000], "The leader is unknown")] {
+        for (turn, answer_ms) in answers_ms.into_iter().cycle().take(7).enumerate() {
+            if turn == 3 {
+                page.wait_for_text(shown);
+                record_headlines(&mut page);
+            }
+            page.evaluate(&format!("answerMs = {answer_ms}"));
+            let before = requests(&mut page);
+            eventually("the page asks again", || requests(&mut page) > before);
+        }
+        assert_eq!(page.evaluate("headlines"), json!([]), "{answers_ms:?}");
+        if shown == "one leads" {
+            page.wait_for_text("Answers are slow, so this page may be up to 11 s behind.");
+            page.screenshot(&picture("slow-answers"));
+        }
     }
-    link.delay(Duration::ZERO);
+    page.evaluate("answerMs = 0");
     page.wait_for_text("one leads");
 }
 

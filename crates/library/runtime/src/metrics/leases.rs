@@ -113,6 +113,18 @@ impl LeaseMetrics {
         Ok(metrics)
     }
 
+    /// The number of leases of this kind that are held.
+    #[must_use]
+    pub fn held(&self, kind: LeaseKind) -> u64 {
+        self.held.with_label_values(&[kind.word()]).get().try_into().unwrap_or_default()
+    }
+
+    /// The number of requests that wait for a lease of this kind.
+    #[must_use]
+    pub fn waiting(&self, kind: LeaseKind) -> u64 {
+        self.waiting.with_label_values(&[kind.word()]).get().try_into().unwrap_or_default()
+    }
+
     /// Adds `change`, which may be negative, to the number of waiting requests.
     pub fn add_waiting(&self, kind: LeaseKind, change: i64) {
         self.waiting.with_label_values(&[kind.word()]).add(change);

@@ -11,6 +11,7 @@ use quorate_runtime::{CandidateInfo, SteeringHandle, describe_exit_code};
 use super::obstacle::Obstacle;
 use crate::notes::digest::Digest;
 use crate::placement::SteeringEntries;
+use crate::roster::stops::StopsNote;
 use crate::roster::{CandidateStatus, note_name};
 
 /// A candidate is too far from the voters to keep a lease if its round trips exceed the voter timeout divided
@@ -157,6 +158,22 @@ impl LocalCandidate {
         shared.unable = unable;
         shared.wants_back = wants_back;
         has_changed
+    }
+
+    /// Updates the list of work that does not stop. Returns whether the number of such elections has changed,
+    /// because their growing times need no write of their own.
+    pub(crate) fn refresh_stops(&mut self, entries: &SteeringEntries, now: Moment) -> bool {
+        // Reading a claim takes no lock, and nearly no claim is sealed.
+        let sealed = entries.iter().filter_map(|entry| {
+            let term = entry.handle.claim().filter(|claim| claim.sealed)?.term;
+            Some((
+                entry.handle.candidate_info().election.as_str(),
+                term,
+                entry.handle.view().stopping_for(now)?,
+            ))
+        });
+        let before = std::mem::replace(&mut self.candidate.stops, StopsNote::new(sealed).map(Box::new));
+        before.as_deref().map(StopsNote::total) != self.candidate.stops.as_deref().map(StopsNote::total)
     }
 
     /// Updates the list of elections whose command waits for its backoff. A change needs no write of its own,

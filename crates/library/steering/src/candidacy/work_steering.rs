@@ -156,7 +156,7 @@ impl WorkSteering {
         has_changed
     }
 
-    /// Whether another candidate has led a single election for less than `interval`, and its work is
+    /// Whether another candidate has led one of the elections for less than `interval`, and its work is
     /// starting. Standbys then read more often, to report promptly when the work is ready.
     pub(crate) fn awaits_leader(
         &mut self,
@@ -165,16 +165,15 @@ impl WorkSteering {
         interval: Duration,
         now: Moment,
     ) -> bool {
-        if self.directory.is_election_set() {
-            return false;
-        }
-        let Some(entry) = entries.iter().next() else { return false };
-        let view = entry.handle.view();
-        let leader = if view.holds(now) { None } else { view.leader(now) };
-        let state = leader.and_then(|leader| roster.work_state(election(entry), &leader, now));
-        let awaits = view.other_leader_observed_for(now) < interval && state == Some(WorkState::Starting);
+        let awaits = entries.iter().any(|entry| {
+            let view = entry.handle.view();
+            let is_new = !view.holds(now) && view.other_leader_observed_for(now) < interval;
+            let leader = is_new.then(|| view.leader(now)).flatten();
+            leader.and_then(|leader| roster.work_state(election(entry), &leader, now))
+                == Some(WorkState::Starting)
+        });
         if std::mem::replace(&mut self.awaits_leader, awaits) != awaits {
-            tracing::debug!(election = %election(entry), leader_work = state.map(WorkState::word), awaits,
+            tracing::debug!(election = %self.directory.candidate_info().election, awaits,
                 "steering: a standby reads the notes more often while the work of a new leader starts");
         }
         awaits

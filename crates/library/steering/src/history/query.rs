@@ -1,7 +1,7 @@
 //! Reads the history at the voters, for commands, and for candidates whose rivals record it in another
 //! bucket. Copies it to new voters.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -9,7 +9,7 @@ use futures_util::stream::{self, StreamExt};
 use quorate_host::clock;
 use quorate_proto::VoterSet;
 use quorate_redis::{MAX_NOTES, MAX_SLOTS, Note, Scope, Selection, slot_name};
-use quorate_runtime::{Ending, HistoryEntry, WallTime};
+use quorate_runtime::{HistoryEntry, WallTime};
 
 use super::bucket::Bucket;
 use super::retention::ordered_writes;
@@ -28,9 +28,10 @@ const BUCKETS_PER_REQUEST: usize = 8;
 const BUCKETS_COPIED_AT_ONCE: usize = 33;
 /// How long a leader may take to record why its term ended, in microseconds: twice the [`READ_DELAY`].
 const END_REASON_TIMEOUT_US: u64 = 2_000_000;
-/// For how long a failure is shown once another leadership has followed, in microseconds. The status page
-/// says "five minutes".
-pub(crate) const FAILURE_SHOWN_US: u64 = 300_000_000;
+/// How many names of single elections one read of a bucket selects.
+const NAMES_PER_SELECTION: usize = 200;
+/// How many leaderships of each single election are read if there are several: as many as a set keeps.
+const LATEST_OF_SEVERAL: usize = 10;
 
 /// The latest leaderships of an election, oldest first. `None` if no quorum of voters responds.
 pub async fn read(note_store: &NoteStore, election: &str) -> Option<Vec<HistoryEntry>> {
@@ -50,13 +51,34 @@ pub async fn read_settled(note_store: &NoteStore, name: Option<&str>) -> Option<
     read_slots(note_store, name).await
 }
 
-/// The election's last leadership whose work failed, if the failure is recent or nobody has led since.
-pub async fn read_last_failure(note_store: &NoteStore, election: &str) -> Option<HistoryEntry> {
-    let history = read(note_store, election).await?;
-    let recent_cutoff = WallTime::from_micros(clock::now().wall_us.saturating_sub(FAILURE_SHOWN_US));
-    let (later_ones, failure) =
-        history.into_iter().rev().enumerate().find(|(_, tenure)| tenure.ended == Some(Ending::Failed))?;
-    (later_ones == 0 || failure.to > Some(recent_cutoff)).then_some(failure)
+/// The latest leaderships of each of these elections, as far as these `voters` have them. Reads each bucket once,
+/// however many of the names it has.
+pub async fn read_by_election(
+    note_store: &NoteStore,
+    mut voters: VoterSet,
+    names: &[String],
+) -> BTreeMap<String, Vec<HistoryEntry>> {
+    let latest = if names.len() == 1 { MAX_NOTES } else { LATEST_OF_SEVERAL };
+    let singles = names
+        .chunks(NAMES_PER_SELECTION)
+        .map(|some| (Bucket::SingleElections, Selection::Elections { names: some.into(), latest }));
+    let shared: BTreeSet<_> =
+        names.iter().map(|name| Bucket::for_set(name)).chain([Bucket::Legacy]).collect();
+    let reads: Vec<_> = shared.into_iter().map(|bucket| (bucket, Selection::All)).chain(singles).collect();
+
+    let key = |scope: &Scope, (bucket, selection): &(Bucket, Selection)| bucket.key(scope, selection);
+    let responses = note_store.read_many(&mut voters, &reads, key, BUCKETS_PER_REQUEST).await;
+    by_election(with_inferred_ends(parse_tenures(responses.iter().flat_map(Responses::notes))))
+}
+
+/// Groups leaderships by their elections, and sorts each group by term.
+pub(crate) fn by_election(mut tenures: Vec<HistoryEntry>) -> BTreeMap<String, Vec<HistoryEntry>> {
+    tenures.sort_by_key(|tenure| tenure.term);
+    let mut grouped = BTreeMap::<_, Vec<_>>::new();
+    for tenure in tenures {
+        grouped.entry(tenure.election.clone()).or_default().push(tenure);
+    }
+    grouped
 }
 
 async fn read_slots(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<HistoryEntry>> {

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate_redis::{Audience, Note, NotesKey, NotesScope, Scope};
+use quorate_proto::Term;
+use quorate_redis::{Audience, MAX_SLOTS, Note, NotesKey, NotesScope, Scope, slot_name};
 use quorate_runtime::{Leader, ScopedVoter};
 use ring::digest::{Context, SHA256};
 
 use super::reading::{Announcement, ReadInFlight};
+use super::stops::SlowStop;
 use super::{CandidateStatus, candidates_by_priority, note_name};
 use crate::notes::store::{NoteStore, Responses};
 use crate::operator_requests::store::switchover_key;
@@ -61,6 +63,15 @@ impl RosterStore {
         latest.map_or(single, |(_, store)| store)
     }
 
+    /// The candidates of `exec --limit` under this name, for each limit that some process has, in ascending order.
+    pub async fn for_limits(notes: &NoteStore, name: &str) -> Vec<(usize, Self)> {
+        let sets = Self::set_ids(notes).await;
+        let of_limit =
+            |limit| (limit, Self::for_names(notes, &(0..limit).map(|slot| slot_name(name, slot)).collect()));
+        let all = (2..=MAX_SLOTS).take_while(|_| !sets.is_empty()).map(of_limit);
+        all.filter(|(_, store)| sets.contains(&store.election_set_id)).collect()
+    }
+
     /// The IDs of the key prefix's sets that have candidates.
     pub async fn set_ids(notes: &NoteStore) -> BTreeSet<String> {
         notes.exchange(set_list_key, &[]).await.notes().map(|note| note.name.clone()).collect()
@@ -69,6 +80,11 @@ impl RosterStore {
     /// The candidates whose status has not expired, the highest priority first.
     pub async fn candidates(&self) -> Vec<CandidateStatus> {
         candidates_by_priority(self.notes.exchange(|scope| self.key(scope), &[]).await.lists())
+    }
+
+    /// The slow stop that the leader of this term has published, if any.
+    pub async fn slow_stop(&self, election: &str, term: Term) -> Option<SlowStop> {
+        SlowStop::published(self.candidates().await.iter(), election, term)
     }
 
     /// The name of this list of candidates in Pub/Sub notifications: the election, or the ID of the set.

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::OptionFuture;
+use futures_util::future::{OptionFuture, join_all};
 use quorate_config::Config;
-use quorate_host::clock;
-use quorate_proto::TrustServers;
-use quorate_runtime::{Leader, VoterChangeStatus, WorkState};
-use quorate_steering::{
-    CandidateStatus, OperatorRequests, RequestStore, RevisionStatus, RosterStore, read_last_failure,
-};
+use quorate_proto::{TrustServers, VoterSet};
+use quorate_redis::slot_name;
+use quorate_runtime::{Leader, VoterChangeStatus};
+use quorate_steering::health::{Finding, findings};
+use quorate_steering::{OperatorRequests, RequestStore, RevisionStatus, RosterStore, read_histories};
 use serde::Serialize;
 
 use super::candidate::{CandidateReport, absent_revisions};
-use super::report::{LeaderReport, Report};
+use super::evidence::{Evidence, names_of};
+use super::report::Report;
 use crate::voters::VoterClients;
 
 /// Polls the configured elections at the configured voters.
@@ -46,6 +46,8 @@ pub struct SetReport {
     pub leaders: Vec<ElectionsOfLeader>,
     /// The elections whose leader is absent or unknown.
     pub without_leader: Vec<String>,
+    /// What is wrong with the elections, or worth knowing.
+    pub findings: Vec<Finding>,
     /// Each election, in the order of the set.
     pub elections: Vec<Report>,
     /// The processes that are configured with this set.
@@ -88,78 +90,87 @@ impl<'a> ElectionPoller<'a> {
 
     /// Polls all configured elections.
     pub async fn poll(&self) -> StatusReport {
-        self.read(false).await
+        self.read(false).await.0
     }
 
-    /// Like [`Self::poll`], but adds the last failure of a single election. Reading the history for that puts
-    /// more load on the voters.
-    pub(super) async fn poll_with_last_failure(&self) -> StatusReport {
+    /// Like [`Self::poll`], but also finds failures in the history, and returns the other slots of a single election.
+    /// That puts more load on the voters.
+    pub(super) async fn poll_in_detail(&self) -> (StatusReport, Vec<Report>) {
         self.read(true).await
     }
 
-    async fn read(&self, with_failure: bool) -> StatusReport {
-        let Self { config, voters } = self;
+    async fn read(&self, is_detailed: bool) -> (StatusReport, Vec<Report>) {
         // The first poll connects to the voters, and shows whether they respond even if the set of elections
         // is empty.
-        let mut first = self.poll_voters().await;
-        let notes = voters.note_store();
-        let mut requests = OperatorRequests::default();
-
-        let Some(set) = &config.election_set else {
-            let roster =
-                RosterStore::for_leader(&notes, first.leader.as_ref().map(|shown| &shown.leader)).await;
-            let failure =
-                OptionFuture::from(with_failure.then(|| read_last_failure(&notes, &config.election)));
-            let (candidates, _, failure) =
-                tokio::join!(roster.candidates(), RequestStore(&notes).read(&mut requests), failure);
-
-            first.last_failure = failure.flatten().map(|entry| Box::new(entry.to_tenure()));
-            first = with_work_state(first, &candidates);
-            first.candidates = candidates.into_iter().map(CandidateReport::from).collect();
-            first.absent_revisions = absent_revisions(&first.candidates);
-            return StatusReport::One(Box::new(with_pause(first, &requests)));
+        let first = self.poll_voters().await;
+        let history_voters = is_detailed.then_some(first.answering);
+        let Some(set) = &self.config.election_set else {
+            let (rosters, limit) = self.rosters_and_limit(&first, is_detailed).await;
+            let names: Vec<_> = (0..limit).map(|slot| slot_name(&first.election, slot)).collect();
+            let mut all = vec![first];
+            let candidates = self.complete(&mut all, &names, &rosters, history_voters).await;
+            let mut first = all.remove(0);
+            first.absent_revisions = absent_revisions(&candidates);
+            first.candidates = candidates;
+            return (StatusReport::One(Box::new(first)), all);
         };
 
         let has_quorum = first.has_quorum();
-        let others: Vec<&str> = set.names.iter().skip(1).map(String::as_str).collect();
-        let roster = RosterStore::for_names(&notes, &set.names);
-        let (others, candidates, _) = tokio::join!(
-            voters.reports::<Report>(&others),
-            roster.candidates(),
-            RequestStore(&notes).read(&mut requests)
-        );
-
-        let all = config.named_election().map(|_| first).into_iter().chain(others);
-        let all: Vec<Report> =
-            all.map(|report| with_pause(with_work_state(report, &candidates), &requests)).collect();
+        let names: Vec<_> = set.names.iter().cloned().collect();
+        let roster = RosterStore::for_names(&self.voters.note_store(), &set.names);
+        let mut all = Vec::from_iter(self.config.named_election().map(|_| first));
+        let candidates = self.complete(&mut all, &names, &[roster], history_voters).await;
         let has_quorum = has_quorum && all.iter().all(Report::has_quorum);
-        StatusReport::Several(SetReport::new(
-            all,
-            candidates.into_iter().map(CandidateReport::from).collect(),
-            has_quorum,
-            config.trust_servers,
-        ))
+        (
+            StatusReport::Several(SetReport::new(all, candidates, has_quorum, self.config.trust_servers)),
+            Vec::new(),
+        )
     }
-}
 
-fn with_work_state(mut report: Report, candidates: &[CandidateStatus]) -> Report {
-    report.work = leader_work_state(&report.election, report.leader.as_ref(), candidates.iter());
-    report
-}
+    /// The lists of a single election's candidates, and the highest `exec --limit` among them, or else 1.
+    async fn rosters_and_limit(&self, first: &Report, is_detailed: bool) -> (Vec<RosterStore>, usize) {
+        let notes = self.voters.note_store();
+        let leader = first.leader.as_ref().map(|shown| &shown.leader);
+        // A process with slots takes part as the member of a set.
+        if is_detailed && first.has_quorum() && leader.is_none_or(|leader| leader.member().is_some()) {
+            let limits = RosterStore::for_limits(&notes, &first.election).await;
+            if let Some(&(limit, _)) = limits.last() {
+                let rosters = limits.into_iter().map(|(_, roster)| roster);
+                return (rosters.chain([RosterStore::new(&notes)]).collect(), limit);
+            }
+        }
+        (vec![RosterStore::for_leader(&notes, leader).await], 1)
+    }
 
-/// The work state that the leader has published in its entry among `candidates`.
-pub(super) fn leader_work_state<'a>(
-    election: &str,
-    leader: Option<&LeaderReport>,
-    candidates: impl Iterator<Item = &'a CandidateStatus>,
-) -> Option<WorkState> {
-    let leader = &leader?.leader;
-    CandidateStatus::for_leader(candidates, election, leader)?.work_state(election, leader.term)
-}
+    /// Adds the reports of all `names` but the first, and then the work, pause and health to each report. Reads the
+    /// history only if there are `history_voters`. Returns the candidates.
+    async fn complete(
+        &self,
+        reports: &mut Vec<Report>,
+        names: &[String],
+        rosters: &[RosterStore],
+        history_voters: Option<VoterSet>,
+    ) -> Vec<CandidateReport> {
+        let notes = self.voters.note_store();
+        let mut requests = OperatorRequests::default();
+        let others: Vec<&str> = names.iter().skip(1).map(String::as_str).collect();
+        let (others, candidates, _, histories) = tokio::join!(
+            self.voters.reports::<Report>(&others),
+            join_all(rosters.iter().map(RosterStore::candidates)),
+            RequestStore(&notes).read(&mut requests),
+            OptionFuture::from(history_voters.map(|voters| read_histories(&notes, voters, names)))
+        );
+        reports.extend(others);
 
-fn with_pause(mut report: Report, requests: &OperatorRequests) -> Report {
-    report.pause = requests.pause(&report.election, clock::now().at).map(|(pause, _)| pause);
-    report
+        let candidates = candidates.concat();
+        let histories = histories.unwrap_or_default();
+        let held_names = names_of(reports.iter().filter(|one| one.leader.is_some()).map(|one| &one.election));
+        let evidence = Evidence { requests: &requests, histories: &histories, held_names };
+        for Report { election, leader, health, work, pause, .. } in reports {
+            (*work, *pause) = evidence.apply(election, leader.as_ref(), candidates.iter(), health);
+        }
+        candidates.into_iter().map(CandidateReport::from).collect()
+    }
 }
 
 impl StatusReport {
@@ -211,6 +222,7 @@ impl SetReport {
             voter_change: elections.first().and_then(|first| first.voter_change.clone()),
             leaders: shares.into_values().collect(),
             without_leader,
+            findings: findings(elections.iter().map(|report| (report.election.as_str(), &report.health))),
             elections,
             absent_revisions: absent_revisions(&candidates),
             candidates,

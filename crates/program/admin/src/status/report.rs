@@ -6,8 +6,9 @@
 use std::time::Duration;
 
 use quorate_proto::{Term, TrustServers, VoterList, VoterSet, whole_ms};
-use quorate_runtime::{Leader, Pause, Tenure, VoterChangeStatus, WorkState, shared_node, voter_change};
+use quorate_runtime::{Leader, Pause, VoterChangeStatus, WorkState, shared_node, voter_change};
 use quorate_steering::RevisionStatus;
+use quorate_steering::health::{Doubt, Health};
 use serde::Serialize;
 
 use super::candidate::CandidateReport;
@@ -16,6 +17,7 @@ use super::lease_holders::{LeaseHolder, election_state, lease_holders};
 use super::long_ttl::LongTtl;
 use super::notes;
 use super::voter::{PollResult, VoterCondition, VoterReport, condition, ttl_unless_assumed, voter};
+use crate::client::may_have_leader;
 use crate::wording::holder_name;
 
 /// The state of an election, derived from all voters' records.
@@ -160,9 +162,9 @@ pub struct Report {
     /// The state of the leader's work, if the leader publishes it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub work: Option<WorkState>,
-    /// The last leadership whose work has failed, if the failure is recent or nobody has led since.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub last_failure: Option<Box<Tenure>>,
+    /// What is wrong with the election.
+    #[serde(flatten)]
+    pub health: Health,
     /// The last holder of the lease. Set only if no leader is certain.
     pub last_holder: Option<LeaderReport>,
     /// Each voter, in the order of the configuration.
@@ -219,10 +221,8 @@ impl Report {
         let leader = if is_leading { top_holder.clone() } else { None };
         let ballot = if is_leading { holder.as_ref().map(|holder| holder.ballot) } else { None };
 
-        let classified = polls.iter().zip(&conditions).enumerate();
-        let voter: Vec<_> = classified
-            .map(|(index, (poll, &one))| voter(poll, ChangeRole::of(index, list), one, ballot))
-            .collect();
+        let report_of = |index| voter(&polls[index], ChangeRole::of(index, list), conditions[index], ballot);
+        let voter: Vec<_> = (0..polls.len()).map(report_of).collect();
         let shared_node = SharedNode::find(list, &voter);
 
         let mut risks = notes::incomplete_recovery_notes(polls, &conditions, ballot);
@@ -265,19 +265,22 @@ impl Report {
             notes_for_people: [notes::table_notes(polls, &conditions, are_voters_new), risks].concat(),
             are_voters_new,
             work: None,
-            last_failure: None,
+            health: Health::default(),
             candidates: Vec::new(),
             absent_revisions: Vec::new(),
             pause: None,
             last_transitions: (),
             history: (),
         }
+        .with_lease_health()
     }
 
-    /// The state of the leader's work, unless that is ready or unknown.
-    #[must_use]
-    pub fn unready_work(&self) -> Option<&'static str> {
-        self.work.filter(|state| *state != WorkState::Ready).map(WorkState::word)
+    fn with_lease_health(mut self) -> Self {
+        let left = Duration::from_millis(self.validity_remaining_ms);
+        let doubt = self.ttl_ms.and_then(|ttl| Doubt::about_lease(left, Duration::from_millis(ttl)));
+        self.health =
+            self.term.map_or(Health::leaderless(may_have_leader(&self)), |term| Health::led(term, doubt));
+        self
     }
 
     /// The voters that count towards the quorum and have not fully recovered (see [`VoterReport::is_back`]).
@@ -318,6 +321,7 @@ impl Report {
                 key.ttl_ms = key.ttl_ms.map(|_| 0);
             }
         }
+        rest.health.clear_volatile_fields();
         rest.notes.clear();
         rest.notes_for_people.clear();
         rest.are_voters_new = false;

@@ -28,6 +28,16 @@ pub(super) fn query_values<'a>(query: Option<&'a str>, name: &'a str) -> impl It
     pairs.filter(move |(key, _)| key == name).map(|(_, value)| value)
 }
 
+/// The index of the slot that this process holds, or else 0.
+pub(super) fn held_slot(slots: &[Arc<ElectionEntry>]) -> usize {
+    // The command runs for the slot that was won first. A second one is held only until its release.
+    let now = clock::now().at;
+    let held_for = |(index, slot): (usize, &Arc<ElectionEntry>)| {
+        Some((now.observer_elapsed(slot.handle.view().valid_claim(now)?.since), index))
+    };
+    slots.iter().enumerate().filter_map(held_for).max().map_or(0, |(_, index)| index)
+}
+
 impl Endpoints {
     pub(super) fn targets_whole_set(&self, query: Option<&str>) -> bool {
         self.directory.is_election_set() && query_values(query, "election").next().is_none()
@@ -58,7 +68,8 @@ impl Endpoints {
         let mut entries = self.requested_elections(query)?;
         if !self.targets_whole_set(query) {
             let names = entries.iter().map(|entry| &entry.handle.candidate_info().election);
-            let slots: Vec<_> = names.flat_map(|name| self.directory.extra_slots(name)).collect();
+            let slots: Vec<_> =
+                names.flat_map(|name| self.directory.slots(name).into_iter().skip(1)).collect();
             entries.extend(slots);
         }
         Ok(entries)
@@ -73,13 +84,25 @@ impl Endpoints {
         if !slots.iter().all(is_slot) {
             return self.single_election(query);
         }
-        // The command runs for the slot that was won first. A second one is held only until its release.
-        let now = clock::now().at;
-        let held_for = |slot: &&Arc<ElectionEntry>| {
-            slot.handle.view().valid_claim(now).map(|claim| now.observer_elapsed(claim.since))
-        };
-        let held = slots.iter().filter(|slot| held_for(slot).is_some()).max_by_key(held_for);
-        Ok(Arc::clone(held.unwrap_or(first)))
+        Ok(Arc::clone(&slots[held_slot(&slots)]))
+    }
+
+    /// The slot that a request names by `slot`, or else all slots of its [single election](Self::single_election).
+    /// Never empty: an election without `--limit` is its own slot 0.
+    pub(super) fn requested_slots(
+        &self,
+        query: Option<&str>,
+    ) -> Result<Vec<Arc<ElectionEntry>>, ErrorResponse> {
+        let first = self.single_election(query)?;
+        let others = self.directory.slots(first.name()).into_iter().skip(1);
+        let slots: Vec<_> = [first].into_iter().chain(others).collect();
+        let Some(wanted) = query_values(query, "slot").next() else { return Ok(slots) };
+        let slot = wanted.parse().ok().and_then(|number: usize| slots.get(number)).ok_or_else(|| {
+            let message =
+                format!("this candidate has no slot {wanted:?}; its last slot is {}", slots.len() - 1);
+            ErrorResponse(StatusCode::NOT_FOUND, message)
+        })?;
+        Ok(vec![Arc::clone(slot)])
     }
 
     /// The single election that a request is about. Fails unless the request identifies exactly one election

@@ -16,6 +16,8 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json, Router};
 use quorate_http::server::{Connection, Peer};
 use quorate_runtime::ElectionHandle;
+use quorate_runtime::metrics::{LeaseKind, LeaseMetrics};
+use quorate_steering::LockCounts;
 use serde_json::json;
 
 use super::Endpoints;
@@ -29,12 +31,19 @@ pub(crate) struct LeaseRoutes {
     pub(crate) max_connections: usize,
     /// Tracks whether the voters respond, even while the agent has no election.
     pub(crate) voter_monitor: ElectionHandle,
+    pub(crate) metrics: LeaseMetrics,
 }
 
 impl Endpoints {
     /// The handle that tracks whether the voters respond; `None` except in `quorate agent`.
     pub(super) fn voter_monitor(&self) -> Option<&ElectionHandle> {
         self.leases.as_ref().map(|leases| &leases.voter_monitor)
+    }
+
+    /// The numbers of the clients' locks; `None` except in `quorate agent`.
+    pub(super) fn lock_counts(&self) -> Option<LockCounts> {
+        let metrics = &self.leases.as_ref()?.metrics;
+        Some(LockCounts { held: metrics.held(LeaseKind::Lock), waiting: metrics.waiting(LeaseKind::Lock) })
     }
 }
 

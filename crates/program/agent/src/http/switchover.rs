@@ -12,8 +12,8 @@ use quorate_host::clock;
 use quorate_http::server::{Connection, Peer};
 use quorate_runtime::{HistoryEntry, Leader};
 use quorate_steering::{
-    AwaitedWork, CandidateStatus, ElectionEntry, Succession, SwitchoverError, SwitchoverPlan,
-    SwitchoverRequest, WorkOutcome, leaderless_time_before, unready_leader,
+    AwaitedWork, CandidateStatus, ElectionEntry, StandingRequest, Succession, SwitchoverError,
+    SwitchoverPlan, SwitchoverRequest, WorkOutcome, leaderless_time_before, unready_leader,
 };
 use url::form_urlencoded;
 
@@ -61,6 +61,9 @@ async fn perform_switchover(entry: &ElectionEntry, peer: Peer, query: &str) -> R
     {
         Ok(plan) => plan,
         Err(reported @ SwitchoverError::LeadsAlready(_)) => {
+            if let Some(stop) = entry.leader_work(&entry.handle.view(), clock::now().at).slow_stop {
+                return text_response(StatusCode::CONFLICT, format!("{reported}; but {stop}"));
+            }
             let work = if dry_run { WorkOutcome::Ready } else { wait_for_current_work(entry).await };
             return text_response(
                 status_code(work == WorkOutcome::Ready, work),
@@ -80,8 +83,7 @@ async fn perform_switchover(entry: &ElectionEntry, peer: Peer, query: &str) -> R
 async fn wait_for_outcome_response(entry: &ElectionEntry, plan: &SwitchoverPlan) -> Response {
     let handle = &entry.handle;
     let election = &handle.candidate_info().election;
-    let message = "the leader still leads: its work has not stopped yet, a worker was promised more time, or the chosen candidate has dropped out";
-    let mut response = text_response(StatusCode::ACCEPTED, message);
+    let mut response = None;
     let mut last_term = plan.from.term;
 
     for _ in 0..Succession::MAX_TERMS {
@@ -104,14 +106,29 @@ async fn wait_for_outcome_response(entry: &ElectionEntry, plan: &SwitchoverPlan)
         let history = &view.steering.history;
         let succession = Succession { election, next: &next, present: present.as_ref(), history, work };
         let outcome = succession.outcome(plan);
-        response = text_response(status_code(outcome.is_done, work), outcome.message);
+        response = Some(text_response(status_code(outcome.is_done, work), outcome.message));
         if !succession.was_failed_attempt() {
             break;
         }
         last_term = next.term;
     }
 
-    response
+    match response {
+        Some(response) => response,
+        None => text_response(StatusCode::ACCEPTED, explain_delay(entry, &plan.from).await),
+    }
+}
+
+/// Why no other candidate has taken over from `leader` yet.
+async fn explain_delay(entry: &ElectionEntry, leader: &Leader) -> String {
+    let still_leads = entry.handle.view().leader(clock::now().at).is_some_and(|now| now.term == leader.term);
+    if still_leads
+        && let Some(roster_store) = entry.switchovers.roster_store()
+        && let Some(request) = StandingRequest::read(&roster_store, entry.name(), leader).await
+    {
+        return request.to_string();
+    }
+    "nobody has taken over yet: the chosen candidate has dropped out, or `quorate status` says why".to_owned()
 }
 
 fn status_code(is_done: bool, work: WorkOutcome) -> StatusCode {

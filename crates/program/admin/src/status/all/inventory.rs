@@ -23,14 +23,15 @@ pub(super) const SCAN_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum number of locks to poll. Polling more would delay the list of elections by seconds.
 const MAX_LOCKS: usize = 10_000;
 
-/// The elections and locks found at the voters, with their candidates, pauses and last leaders.
+/// The elections and locks found at the voters, with their candidates, pauses and histories.
 pub(super) struct Inventory {
     stored: StoredNames,
     /// The candidates of single elections (not of sets), by election.
     pub(super) candidates: BTreeMap<String, Vec<CandidateStatus>>,
     pub(super) sets: Vec<ListedSet>,
     pub(super) requests: OperatorRequests,
-    last_tenures: BTreeMap<String, HistoryEntry>,
+    /// The leaderships of each election, sorted by term.
+    pub(super) histories: BTreeMap<String, Vec<HistoryEntry>>,
     /// The elections that have a pause of their own.
     pub(super) paused: BTreeSet<String>,
     /// Whether the candidates, pauses and history could be read from a quorum of voters.
@@ -56,15 +57,14 @@ impl Inventory {
     /// `scan_timeout`.
     pub(super) async fn read(client: &AdminClient, voters: &Report, scan_timeout: Duration) -> Self {
         let mut reader = BulkReader::new(&client.note_store, voters.answering);
-        let of_prefix = async { (reader.requests().await, reader.last_tenures().await, reader.sets().await) };
-        let (stored, (requests, last_tenures, sets)) =
+        let of_prefix = async { (reader.requests().await, reader.histories().await, reader.sets().await) };
+        let (stored, (requests, histories, sets)) =
             tokio::join!(StoredNames::read(client, voters, scan_timeout), of_prefix);
         let paused: BTreeSet<_> = requests.paused_elections(clock::now().at).into_iter().collect();
-        let names =
-            stored.records.keys().chain(&stored.scanned_names).chain(last_tenures.keys()).chain(&paused);
+        let names = stored.records.keys().chain(&stored.scanned_names).chain(histories.keys()).chain(&paused);
         let names: BTreeSet<&str> = names.map(String::as_str).collect();
         let candidates = reader.candidates(&Vec::from_iter(names)).await;
-        Self { stored, candidates, sets, requests, last_tenures, paused, has_notes: reader.has_quorum() }
+        Self { stored, candidates, sets, requests, histories, paused, has_notes: reader.has_quorum() }
     }
 
     /// Adds names of which the voters may store no record.
@@ -78,7 +78,7 @@ impl Inventory {
     pub(super) fn elections(&self) -> Vec<&str> {
         let recorded = self.stored.records.keys().filter(|name| !self.is_lock(name));
         let waiting = self
-            .last_tenures
+            .histories
             .keys()
             .filter(|name| self.probable_set_index(name).is_some() || self.ended_by_pause(name));
         let names = recorded.chain(waiting).chain(&self.stored.scanned_names).chain(self.candidates.keys());
@@ -106,7 +106,7 @@ impl Inventory {
         let is_election = self.stored.records.get(name) == Some(&true)
             || self.stored.scanned_names.contains(name)
             || self.candidates.contains_key(name)
-            || self.last_tenures.contains_key(name)
+            || self.histories.contains_key(name)
             || self.paused.contains(name);
         self.has_notes && !is_election
     }
@@ -117,13 +117,16 @@ impl Inventory {
         if self.candidates.contains_key(election) {
             return None;
         }
-        let tenure = self.last_tenures.get(election)?;
+        let tenure = self.histories.get(election)?.last()?;
         self.sets.iter().position(|set| set.candidates.iter().any(|one| one.identity == tenure.identity))
     }
 
     /// Whether a pause has ended the last leadership, and is still in force.
     pub(super) fn ended_by_pause(&self, election: &str) -> bool {
-        self.last_tenures.get(election).is_some_and(|tenure| tenure.ended == Some(Ending::Pause))
+        self.histories
+            .get(election)
+            .and_then(|all| all.last())
+            .is_some_and(|tenure| tenure.ended == Some(Ending::Pause))
             && self.requests.pause(election, clock::now().at).is_some()
     }
 

@@ -6,10 +6,11 @@ use quorate_host::clock;
 use quorate_proto::Term;
 use quorate_runtime::{HELD_ON_FORMER_SERVER, Pause, WorkState};
 use quorate_steering::ListedSet;
+use quorate_steering::health::{Finding, Health, findings};
 use serde::Serialize;
 
 use super::inventory::Inventory;
-use crate::status::poller::leader_work_state;
+use crate::status::evidence::{Evidence, names_of};
 use crate::status::{CandidateReport, LeaderReport, Report, State};
 use crate::wording::abbreviate_names;
 
@@ -20,6 +21,8 @@ pub struct Listing {
     /// The elections that have a leader, candidates, a pause or an expired lease, in the order of their
     /// names.
     pub elections: Vec<ElectionSummary>,
+    /// What is wrong with the elections, or worth knowing.
+    pub findings: Vec<Finding>,
     /// The sets of elections that have candidates.
     pub sets: Vec<SetSummary>,
     /// The locks that are held, in the order of their names.
@@ -39,7 +42,7 @@ pub struct Listing {
 }
 
 /// One election or lock. Fields shared with [`Report`] have the same meaning.
-#[derive(Debug, Serialize)]
+#[derive(Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ElectionSummary {
     /// The name of the election or lock.
@@ -56,6 +59,9 @@ pub struct ElectionSummary {
     pub last_holder: Option<LeaderReport>,
     /// The state of the leader's work, if the leader publishes it.
     pub work: Option<WorkState>,
+    /// What is wrong with the election or lock.
+    #[serde(flatten)]
+    pub health: Health,
     /// The number of candidates, including the candidates of the election's set.
     pub candidate_count: usize,
     /// The candidates that run for this election individually, not as part of a set.
@@ -95,11 +101,15 @@ impl Listing {
         let has_quorum =
             inventory.has_quorum() && elections.iter().chain(&locks).all(|one| one.state != State::NoQuorum);
 
+        let held_names =
+            names_of(elections.iter().filter(|one| one.leader.is_some()).map(|one| &one.election));
+        let evidence =
+            Evidence { requests: &inventory.requests, histories: &inventory.histories, held_names };
         let sets = set_of_each_election(&elections, inventory);
         let elections = elections
             .into_iter()
             .zip(sets)
-            .map(|(report, set)| add_inventory_details(report, set, inventory));
+            .map(|(report, set)| add_inventory_details(report, set, inventory, &evidence));
         let elections: Vec<_> = elections.filter(|election| should_be_listed(election, inventory)).collect();
 
         let is_held = |lock: &ElectionSummary| {
@@ -120,6 +130,7 @@ impl Listing {
                 .chain(incomplete)
                 .chain(reserved)
                 .collect(),
+            findings: findings(elections.iter().map(|one| (one.election.as_str(), &one.health))),
             elections,
             sets,
             locks: locks.into_iter().filter(is_held).collect(),
@@ -133,8 +144,9 @@ impl Listing {
 
 impl From<Report> for ElectionSummary {
     fn from(report: Report) -> Self {
-        let Report { election, state, term, since, leader, last_holder, work, pause, candidates, .. } =
-            report;
+        let Report {
+            election, state, term, since, leader, last_holder, work, health, pause, candidates, ..
+        } = report;
         let candidate_count = candidates.len();
         Self {
             election,
@@ -144,6 +156,7 @@ impl From<Report> for ElectionSummary {
             leader,
             last_holder,
             work,
+            health,
             candidate_count,
             candidates,
             set: None,
@@ -200,20 +213,22 @@ fn set_of_each_election<'a>(
     reports.iter().zip(&known).map(set).collect()
 }
 
-/// Adds the candidates, the work state and the pause to the result of a poll.
+/// Adds the candidates, the work state, the pause and the health to the result of a poll.
 fn add_inventory_details(
-    report: ElectionSummary,
+    mut report: ElectionSummary,
     set: Option<&ListedSet>,
     inventory: &Inventory,
+    evidence: &Evidence<'_>,
 ) -> ElectionSummary {
     let own = inventory.candidates.get(&report.election).map_or(&[][..], Vec::as_slice);
     let all = || own.iter().chain(set.into_iter().flat_map(|set| &set.candidates));
+    let (work, pause) = evidence.apply(&report.election, report.leader.as_ref(), all(), &mut report.health);
     ElectionSummary {
-        work: leader_work_state(&report.election, report.leader.as_ref(), all()),
+        work,
         candidate_count: all().count(),
         candidates: own.iter().cloned().map(CandidateReport::from).collect(),
         set: set.map(|set| set.id.clone()),
-        pause: inventory.requests.pause(&report.election, clock::now().at).map(|(pause, _)| pause),
+        pause,
         ..report
     }
 }

@@ -5,57 +5,55 @@
 const INTERVAL_MS = 1000;
 // A suspended agent keeps connections open without a response.
 const TIMEOUT_MS = 5000;
-// A slower answer says nothing about the present, and neither does the answer before it.
-const SLOW_MS = 3000;
+// After a slower answer, the page says for `SLOW_NOTE_MS` that it may lag behind.
+const SLOW_MS = 2000;
+const SLOW_NOTE_MS = 30_000;
+// An answer may be as old as its request took, and is shown until the next request times out.
+const MAX_LAG_MS = 2 * TIMEOUT_MS + INTERVAL_MS;
+// How many answers in succession must follow a timeout. Otherwise the headline would change with each request.
+const ANSWERS_AFTER_TIMEOUT = 2;
 
 const election = new URLSearchParams(location.search).get('election');
 // The last status, and when it came.
 let latest;
 let answered = new Date();
+let lastSlowAnswer = 0;
+let missingAnswers = 0;
 // What went wrong with the last request, or null if it succeeded.
 let failure = null;
 
-const withoutLeader = (one) => ({ ...one, leader: null, leaderUnknown: true, notRenewedMs: null, work: null });
+const withoutLeader = (one) => ({ ...one, condition: 'unknown', leader: null, leaderUnknown: true, notRenewedMs: null, work: null });
 
-const pastOf = (one) => ({ ...withoutLeader(one), phase: 'unknown', backsOff: false, pause: null, failures: null });
+const pastOf = (one) => (
+  { ...withoutLeader(one), phase: 'unknown', backsOff: false, pause: null, failures: null, doubt: null, workProblem: null }
+);
 
 // Keeps only the past. `outdated` says why.
 const withoutPresent = (status, outdated) => ({
   ...pastOf(status),
   outdated,
+  overview: { headline: status.elections ? 'The leaders are unknown' : 'The leader is unknown', isFault: true, problem: outdated },
+  findings: [],
   voterChange: null,
   voter: [],
   candidates: [],
   elections: status.elections?.map(pastOf),
 });
 
-// What is said of a leader in place of "leads", if its lease is ending or may not be renewed.
-const doubtAbout = ({ role, phase, validityRemainingMs, notRenewedMs }, ttlMs, isCutOff) => {
-  const late = (ms) => `has not renewed for ${seconds(ms)}`;
-  if (role !== 'leader') return notRenewedMs ? late(notRenewedMs) : isCutOff && 'may still lead';
-  if (phase === 'jeopardy') return 'is in jeopardy, and must stop its work';
-  if (phase === 'stopping') return 'is stepping down';
-  if (isCutOff) return 'cannot renew its lease';
-  // No renewal interval is that long.
-  return validityRemainingMs < ttlMs / 2 && late(ttlMs - validityRemainingMs);
+// A candidate that is cut off still reports the last leader that it saw, while the condition is already unknown.
+const withoutUnknownLeaders = (status) => {
+  const known = (one) => (one.condition === 'unknown' ? withoutLeader(one) : one);
+  return { ...known(status), elections: status.elections?.map(known) };
 };
 
-const withDoubts = (status) => {
-  const isCutOff = lackOfQuorum(status) !== '';
-  const judge = (one) => {
-    // A candidate without a quorum cannot tell a leader that has stopped from renewals that it does not see.
-    if (isCutOff && one.notRenewedMs) return withoutLeader(one);
-    return { ...one, doubt: one.leader && doubtAbout(one, status.ttlMs, isCutOff) };
-  };
-  return { ...judge(status), elections: status.elections?.map(judge) };
-};
-
-const isAnswerOverdue = () => Date.now() - answered >= INTERVAL_MS + SLOW_MS;
+const isAnswerOverdue = () => Date.now() - answered >= INTERVAL_MS + TIMEOUT_MS;
 
 const render = () => {
   const isFresh = failure === null && !isAnswerOverdue();
   const outdated = isFresh ? '' : failure || `No answer since ${time(answered)}.`;
-  if (latest) draw(isFresh ? withDoubts(latest) : withoutPresent(latest, outdated));
+  const isSlow = isFresh && Date.now() - lastSlowAnswer < SLOW_NOTE_MS;
+  put(find('lag'), isSlow ? `Answers are slow, so this page may be up to ${seconds(MAX_LAG_MS)} behind.` : '');
+  if (latest) draw(isFresh ? withoutUnknownLeaders(latest) : withoutPresent(latest, outdated));
   else if (outdated) {
     headline('The leader is unknown', election ?? 'Quorate', true);
     put(find('problem'), outdated);
@@ -66,13 +64,15 @@ const render = () => {
 const show = (status, tookMs = 0) => {
   const before = [latest, answered];
   try {
-    if (typeof status.identity !== 'string') throw new TypeError();
+    if (typeof status.overview.headline !== 'string') throw new TypeError();
     [latest, answered] = [status, new Date()];
-    failure = tookMs < SLOW_MS ? null : `Answers take over ${seconds(SLOW_MS)}, too long to show who leads now.`;
+    if (tookMs >= SLOW_MS) lastSlowAnswer = Date.now();
+    missingAnswers = Math.max(0, missingAnswers - 1);
+    failure = missingAnswers ? 'Answers come too seldom to show who leads now.' : null;
     render();
   } catch {
     [latest, answered] = before;
-    failure = `No status since ${time(answered)}: the answer is not Quorate's.`;
+    failure = `No status since ${time(answered)}: the answer is not Quorate's, or comes from an older version.`;
     render();
   }
 };
@@ -87,12 +87,13 @@ const describeRefusal = async (answer) => {
 const ask = async () => {
   const asked = Date.now();
   try {
-    const answer = await fetch(`status${election === null ? '' : address(election)}`, {
+    const answer = await fetch(`status${location.search}`, {
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
     if (answer.ok) return show(await answer.json(), Date.now() - asked);
     failure = await describeRefusal(answer);
-  } catch {
+  } catch (error) {
+    if (error.name === 'TimeoutError') missingAnswers = ANSWERS_AFTER_TIMEOUT;
     failure = '';
   }
   return render();

@@ -1,25 +1,23 @@
-// Shows the status of an election or a set, as far as freshness.js vouches for it.
+// Shows the status of an election or a set, as far as freshness.js vouches for it. The candidate judges what is
+// wrong, by the same rules as `quorate status`.
 
 // More rows would only cost time: the filter finds the other elections.
 const MAX_ROWS = 200;
 // How many elections or pauses a summary names.
 const MAX_NAMED = 3;
-const HIDDEN_LEADER = 'This candidate has no recent answer from enough voters to rule out a leader.';
-const TOO_FEW_CAN_VOTE = 'Too few voters can vote yet in an election. A running candidate lets them join within one or two TTLs, or logs why not.';
-const RESERVED = "Held on the former server of a voter's address. If the move is intended, stop that server.";
 
 // Natural sort order: "shard-2" comes before "shard-10".
 const order = new Intl.Collator(undefined, { numeric: true });
 const called = (leader) => leader.identity ?? 'a candidate without a name';
 const whole = (place) => (place.cluster ? `${called(place)} in ${place.cluster}` : called(place));
 const seconds = (ms) => `${Math.floor(ms / 1000)} s`;
-const sentence = (text) => text && `${text[0].toUpperCase()}${text.slice(1)}.`;
 const lines = (...texts) => texts.filter(Boolean).join('\n');
 const namesOf = (elections) => {
   const more = elections.length - MAX_NAMED;
   return `${elections.slice(0, MAX_NAMED).map((one) => one.election).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 };
-const address = (election) => `?election=${encodeURIComponent(election)}`;
+// The name of a slot is the election's name, a no-break space and the slot's number.
+const address = ({ election, slot }) => `?election=${encodeURIComponent(election.split('\u00a0')[0])}${slot === undefined ? '' : `&slot=${slot}`}`;
 
 const end = (led, { leader, notRenewedMs }) => {
   if (led.to) return time(led.to);
@@ -70,27 +68,7 @@ const showChange = (change) => {
   }[change?.stage] ?? '');
 };
 
-// Describes the missing quorum if too few voters of a required list respond.
-const lackOfQuorum = ({ voter: voters = [], voterChange: change }) => {
-  if (voters.length === 0) return '';
-  const all = voters.map((voter) => voter.name);
-  const lists = { prepared: [change?.from, change?.to], joint: [change?.from, change?.to] }[change?.stage] ?? [all];
-  return lists.map((names) => {
-    const answering = voters.filter((voter) => voter.reachable && names.includes(voter.name)).length;
-    const [needed, which] = [Math.floor(names.length / 2) + 1, change ? ` (${names.join(', ')})` : ''];
-    return answering < needed ? `${answering} of ${names.length} voters${which} answer, and a leader needs ${needed}` : '';
-  }).find(Boolean) ?? '';
-};
-
-// Why nobody can be elected although a quorum responds, in the words of `quorate status`.
-const lackOfVotes = ({ voter: voters = [], quorum }) => (
-  voters.length && voters.filter(canVote).length < quorum ? TOO_FEW_CAN_VOTE : ''
-);
-
-// A leader that publishes no work state counts as working.
-const isWorking = ({ work }) => work == null || work === 'ready';
-
-const isHealthy = (election) => isWorking(election) && !election.doubt;
+const isHealthy = ({ doubt, workProblem }) => !doubt && !workProblem;
 
 const describeRevision = ({ name, standing }) => ({
   pending: `revision ${name} waits for a trial`,
@@ -101,14 +79,12 @@ const describeRevision = ({ name, standing }) => ({
 
 const failedOrExited = ({ last }) => (last.ended === 'resigned' ? 'exited' : 'failed');
 
-const describeFailures = ({ failures }) => {
+const describeFailures = ({ failures, leader }) => {
   if (!failures) return '';
-  const { count, last } = failures;
+  const { count, last, reason, isOngoing } = failures;
   const often = count > 1 ? `at least ${count} times in five minutes, last at` : 'at';
-  return `The work ${failedOrExited(failures)} ${often} ${time(last.to)} on ${whole(last)}: ${reasonOf(last)}.`;
+  return `The work ${failedOrExited(failures)} ${often} ${time(last.to)} on ${whole(last)}: ${reason}.${leader && !isOngoing ? ' It runs again.' : ''}`;
 };
-
-const describeWork = (one) => (isWorking(one) ? '' : `The leader's work is not ready: its state is ${one.work}.`);
 
 // The candidate that leads an election. Names need not be unique.
 const leaderAmong = (candidates, { leader, leaderId, role }) => {
@@ -136,10 +112,12 @@ const showCandidates = ({ candidates = [], elections: set }, elections, describe
     const revision = one.revision && describeRevision(one.revision);
     const otherwise = isUnsure && !one.isOwn ? 'unknown' : 'standby';
     // In a single election, `unable` already describes a candidate that backs off.
-    const failed = one.unable && !set ? [] : elections.filter(({ failures }) => failures?.identities.includes(one.identity));
+    const recent = one.unable && !set ? [] : elections.filter(({ failures }) => failures?.identities.includes(one.identity));
+    const ongoing = recent.filter(({ failures }) => failures.isOngoing);
+    const failed = ongoing.length ? ongoing : recent;
     const failure = failed.length && `its work ${failedOrExited(failed[0].failures)} recently${set ? ` in ${namesOf(failed)}` : ''}`;
     const text = [silence || (one.unable ? obstacle : role || otherwise), failure, revision].filter(Boolean).join('; ');
-    const isBad = silence || failure || one.unable || one.revision?.standing === 'failed' || !led.every(isHealthy);
+    const isBad = silence || ongoing.length || one.unable || one.revision?.standing === 'failed' || !led.every(isHealthy);
     const usual = role ? 'good' : '';
     return [
       [one.isOwn ? `${one.identity} (this one)` : one.identity, 'name'],
@@ -180,14 +158,10 @@ const detail = ({ event, reason, term, leader }) => {
 
 // Renders the status of a single election.
 const showOne = (status) => {
-  const { leader, leaderUnknown, voter: voters } = status;
-  const reserved = voters.some((voter) => voter.reserved);
-  const otherwise = leaderUnknown || reserved ? 'The leader is unknown' : 'Nobody leads';
-  const doing = status.doubt || 'leads';
-  headline(leader ? `${called(leader)} ${doing}` : otherwise, status.election, !leader || status.doubt);
+  const { leader, leaderUnknown, overview, voter: voters } = status;
+  headline(overview.headline, status.election, overview.isFault);
   put(find('candidate'), `seen from ${status.identity}${status.outdated ? '' : ` (${status.role})`}`);
-  const whyNoLeader = (reserved && RESERVED) || (!leader && lackOfVotes(status)) || (leaderUnknown && HIDDEN_LEADER);
-  put(find('problem'), status.outdated || lackOfQuorum(status) || whyNoLeader || describeWork(status));
+  put(find('problem'), overview.problem ?? '');
   put(find('failures'), describeFailures(status));
   put(find('pause'), describePause(status));
   const left = status.leaseRemainingMs;
@@ -209,7 +183,7 @@ const showOne = (status) => {
   find('lease').low = status.doubt ? 0.99 : 0;
   find('lease').value = left / status.ttlMs;
   find('elections').hidden = true;
-  showCandidates(status, [status], () => doing, leaderUnknown);
+  showCandidates(status, [status], () => status.doubt ?? 'leads', leaderUnknown);
   fill('voters', voters.map((voter) => [
     [voter.name, 'name'],
     holder(voter, status),
@@ -239,35 +213,21 @@ const grouped = (elections, describe) => {
   return lines(...named, rest.length && `Also ${namesOf(rest)}.`);
 };
 
+const WITHOUT_LEADER = { unknown: 'unknown', vacant: 'nobody', paused: 'nobody', free: 'free' };
+const lacksLeader = ({ condition }) => condition === 'vacant' || condition === 'unknown';
+
 // Renders the status of a set of elections.
 const showSet = (status) => {
   const elections = status.elections.toSorted((a, b) => order.compare(a.election, b.election));
   const share = (some) => `${some.length} of ${elections.length}`;
-  const isUnknown = (one) => one.leaderUnknown || (one.reserved && !one.leader);
-  const isPaused = (one) => one.pause || one.phase === 'paused';
-  const unknown = elections.filter(isUnknown);
-  const without = elections.filter((one) => !one.leader && !isUnknown(one) && !isPaused(one));
-  const failing = elections.filter((one) => one.failures);
-  const unready = elections.filter((one) => !isWorking(one));
-  const counted = (groups) => Object.entries(groups).flatMap(([label, some]) => (some.length ? `${label}: ${share(some)}` : []));
-  const faults = counted({
-    'Without a leader': without,
-    'Leader unknown': unknown,
-    'Lease in doubt': elections.filter((one) => one.doubt),
-    'Work not ready': unready,
-    'Work interrupted recently': failing,
-  });
-  const summary = lines(...faults, ...counted({ Paused: elections.filter(isPaused) }));
-  const otherwise = elections.length ? 'Every election has a leader' : 'No elections';
-  headline(status.outdated ? 'The leaders are unknown' : summary || otherwise, 'Quorate', status.outdated || faults.length);
+  const { overview, findings } = status;
+  headline(overview.headline, 'Quorate', overview.isFault);
   const led = elections.filter((one) => one.role === 'leader');
-  const isSure = !status.outdated && !led.some((one) => one.doubt);
+  const isSure = elections.length && !status.outdated && !led.some((one) => one.doubt);
   put(find('candidate'), `seen from ${status.identity}${isSure ? ` (leads ${share(led)})` : ''}`);
 
-  const reserved = elections.some((one) => one.reserved);
-  const whyNoLeader = (reserved && RESERVED) || (without.length && lackOfVotes(status)) || (unknown.length && HIDDEN_LEADER);
-  put(find('problem'), status.outdated || lackOfQuorum(status) || whyNoLeader || '');
-  put(find('failures'), grouped(failing, (one) => sentence(reasonOf(one.failures.last))));
+  put(find('problem'), overview.problem ?? '');
+  put(find('failures'), lines(...findings.flatMap(({ isFault, details }) => (isFault ? details : []))));
   put(find('pause'), grouped(elections.filter((one) => one.pause), describePause));
   // Clear the single-election view, which an earlier process at this address may have filled.
   list([]);
@@ -277,29 +237,29 @@ const showSet = (status) => {
     const [steady, unsteady] = [own.filter((one) => !one.doubt), own.filter((one) => one.doubt)];
     const parts = [steady.length && `leads ${share(steady)}`, unsteady.length && `${unsteady[0].doubt} in ${share(unsteady)}`];
     return parts.filter(Boolean).join('; ');
-  }, unknown.length > 0);
+  }, elections.some((one) => one.leaderUnknown));
 
   const rowOf = (one) => {
-    const leader = one.leader ? [whole(one.leader), one.doubt].filter(Boolean).join(' ') : (isUnknown(one) ? 'unknown' : 'nobody');
-    const note = lines(describeWork(one), describeFailures(one), describePause(one));
+    const leader = one.leader ? [whole(one.leader), one.doubt].filter(Boolean).join(' ') : WITHOUT_LEADER[one.condition];
+    const note = lines(one.workProblem, describeFailures(one), describePause(one));
     return [
-      [one.election, 'name', address(one.election)],
-      [leader, one.leader && isHealthy(one) ? 'name' : 'name bad'],
+      [one.election, 'name', address(one)],
+      [leader, lacksLeader(one) || !isHealthy(one) ? 'name bad' : 'name'],
       [one.backsOff ? 'waits to restart' : one.phase],
-      [note, one.failures || !isWorking(one) ? 'name bad' : 'name'],
+      [note, one.failures?.isOngoing || one.workProblem ? 'name bad' : 'name'],
       [String(one.leader?.term ?? '')],
     ];
   };
-  // Faults come first, or the limit on the rows could hide them. Then come pauses.
+  // Faults come first, or the limit on the rows could hide them. Then come past failures and pauses.
   const rank = (one) => {
-    if (one.failures || !isHealthy(one)) return 0;
-    return isPaused(one) ? 1 : (one.leader ? 2 : 0);
+    if (lacksLeader(one) || !isHealthy(one) || one.failures?.isOngoing) return 0;
+    return one.failures || one.pause ? 1 : 2;
   };
   const wanted = find('filter').value.trim().toLowerCase();
   const found = elections.toSorted((a, b) => rank(a) - rank(b)).map(rowOf)
     .filter((row) => row.slice(0, -1).some(([text]) => text.toLowerCase().includes(wanted)));
   fill('elections', found.slice(0, MAX_ROWS));
-  find('elections').hidden = false;
+  find('elections').hidden = elections.length === 0;
   put(find('shown'), `${share(found.slice(0, MAX_ROWS))} are shown`);
 };
 
