@@ -181,9 +181,14 @@ groups:
       # The higher of the two counts. In the job `quorate`, the name of a shard becomes the label `election`.
       - record: quorate:lease_churn
         expr: |-
-          changes(quorate:churn_term{job=~"quorate(-sets)?"}[15m]) > quorate:counted_changes{job=~"quorate(-sets)?"}
-          or max without (shard) (label_replace(quorate:counted_changes{job="quorate"}, "election", "$1", "shard", "(.+)"))
-          or quorate:counted_changes{job="quorate-sets"}
+          (
+            changes(quorate:churn_term{job=~"quorate(-sets)?"}[15m]) > quorate:counted_changes{job=~"quorate(-sets)?"}
+            or max without (shard) (
+              quorate:counted_changes{job="quorate",shard=""}
+              or label_replace(max without (election) (quorate:counted_changes{job="quorate",shard!=""}), "election", "$1", "shard", "(.+)")
+            )
+            or quorate:counted_changes{job="quorate-sets"}
+          )
       # An alert with the label `shard` replaces the alert for its whole set.
       - alert: QuorateLeaseChurn
         expr: |-

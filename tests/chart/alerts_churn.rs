@@ -96,6 +96,13 @@ fn churn_alert_labels_identify_shard() {
     }
 }
 
+/// Agents whose programs campaign for one name may each have their own `metrics.setName`.
+#[test]
+fn churn_of_election_in_two_sets_is_counted_once() {
+    let input = ["a", "b"].map(|set| churn(&format!(r#"job="quorate",election="{set}",shard="x""#), 4));
+    assert_case(&hosts::rules(), &input, &[fires(1, &[r#"election="x""#]), records(1, "lease_churn", 4)]);
+}
+
 /// Such terms occur in a rollout, and in a passive cluster.
 #[test]
 fn term_increases_alone_are_not_churn_in_election_set() {

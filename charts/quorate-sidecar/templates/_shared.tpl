@@ -1492,15 +1492,22 @@ namespace, kubernetes_namespace, k8s_namespace_name
 # The higher of the two counts.{{ if .hasNamed }} In the job `quorate`, the name of a shard becomes the label `election`.{{ end }}
 - record: quorate:lease_churn
   expr: |-
-    changes(quorate:churn_term{{ .pods }}[{{ .window }}]) > quorate:counted_changes{{ .joined }}
-    {{- if .hasNamed }}
-    or max without (shard) (label_replace(quorate:counted_changes{{ .named }}, "election", "$1", "shard", "(.+)"))
-    {{- else }}
-    or quorate:counted_changes{{ .pods }}
-    {{- end }}
-    {{- if .isPlain }}
-    or quorate:counted_changes{job="quorate-sets"}
-    {{- end }}
+    (
+      changes(quorate:churn_term{{ .joined }}[{{ .window }}]) > quorate:counted_changes{{ .joined }}
+      {{- if .hasNamed }}
+      {{- /* Two sets may share an election, and label_replace() fails if two results have the same labels. */}}
+      or max without (shard) (
+        quorate:counted_changes{{ .namedJoinedWith }}shard=""}
+        or label_replace(max without (election) (quorate:counted_changes{{ .namedJoinedWith }}shard!=""}), "election", "$1", "shard", "(.+)")
+      )
+      {{- else }}
+      or quorate:counted_changes{{ .joined }}
+      {{- end }}
+      {{- if .isPlain }}
+      or quorate:counted_changes{job="quorate-sets"}
+      {{- end }}
+    )
+    {{- if ne .pods .joined }} and on (namespace) quorate:counted_changes{{ .pods }}{{ end }}
 # An alert with the label `shard` replaces the alert for its whole set.
 - alert: QuorateLeaseChurn
   expr: |-
@@ -1882,7 +1889,7 @@ max {{ .perCandidate }} (
             topk without (election) (1, quorate_set_leaderless{{ .namedJoined }}) == bool 0, "election_set", "$1", "election", "(.*)")
       or ignoring (election_set) (
         quorate_observed_leader{{ .named }} + (quorate_set_leaderless{{ .namedJoined }} == bool 0)
-          or quorate_paused{{ .named }} == 1 or quorate_observed_leader{{ .named }}
+          or quorate_paused{{ .namedJoined }} == 1 or quorate_observed_leader{{ .named }}
       )
     )[6m:5s]) == 0
     unless on ({{ .by }}) quorate_observed_leader{{ .namedJoined }} == 1

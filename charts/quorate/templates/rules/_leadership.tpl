@@ -15,7 +15,7 @@
             topk without (election) (1, quorate_set_leaderless{{ .namedJoined }}) == bool 0, "election_set", "$1", "election", "(.*)")
       or ignoring (election_set) (
         quorate_observed_leader{{ .named }} + (quorate_set_leaderless{{ .namedJoined }} == bool 0)
-          or quorate_paused{{ .named }} == 1 or quorate_observed_leader{{ .named }}
+          or quorate_paused{{ .namedJoined }} == 1 or quorate_observed_leader{{ .named }}
       )
     )[6m:5s]) == 0
     unless on ({{ .by }}) quorate_observed_leader{{ .namedJoined }} == 1
