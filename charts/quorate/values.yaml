@@ -133,7 +133,7 @@ serviceMonitor:
   relabelings: []
   ## @param serviceMonitor.metricRelabelings Rules that change or drop series after the scrape
   metricRelabelings: []
-## @param storedSeries Which series the monitors let Prometheus store: `all` (about 600 per pod), or `essential` (at most 133, enough for all alerts and the dashboard's overview)
+## @param storedSeries Which series the monitors let Prometheus store: `all` (about 600 per pod), or for a large fleet `essential` (at most 134, enough for all alerts and the dashboard's overview, but not for all steps of the runbooks)
 storedSeries: all
 dashboard:
   ## @param dashboard.enabled Create a ConfigMap with the Grafana dashboard

@@ -38,16 +38,7 @@ data:
           # The alerts need both: rules add up by Pod.
           - {source_labels: [__meta_kubernetes_pod_name], target_label: pod}
           - {source_labels: [__meta_kubernetes_namespace], target_label: namespace}
-        # Stores only the essential series (docs/reference/metrics.md#store-fewer-series).
-        metric_relabel_configs: &essential
-          - action: drop
-            source_labels: [__name__]
-            regex: quorate_(voter_(address|request|errors|joining|foreign|sentinels)|gate_(writes|failures)|failover|loop|admission|worker|renewals).*
-          - action: drop
-            source_labels: [__name__, le]
-            regex: quorate_(lease_(wait|failures|hold_seconds_bucket).*|renew_headroom_ratio_bucket;(0\.[^3].*|0\.35|1.*))
       - job_name: quorate-injected
-        metric_relabel_configs: *essential
         kubernetes_sd_configs:
           - {role: pod, namespaces: {own_namespace: true}}
         relabel_configs:

@@ -338,11 +338,10 @@ fn monitors_accept_relabelings() {
     }
 }
 
-/// `hosts` gives the guide's relabelings to a real Prometheus.
+/// `hosts` gives the manual's relabelings to a real Prometheus.
 #[test]
-fn essential_series_filter_is_optional_and_matches_guide() {
-    let guide =
-        hosts::scrape_job()["metric_relabel_configs"].to_string().replace("source_labels", "sourceLabels");
+fn essential_series_filter_is_optional_and_matches_manual() {
+    let guide = hosts::essential_filter().to_string().replace("source_labels", "sourceLabels");
     let guide: Value = serde_json::from_str(&guide).unwrap();
     for (values, kind, endpoints) in [
         ("podMonitor", "PodMonitor", "podMetricsEndpoints"),

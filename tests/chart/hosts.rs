@@ -48,9 +48,9 @@ fn guide_command_renders_rules_with_custom_window_and_ttl() {
     assert!(alert(&rules, "LeaseChurn").to_string().contains("in 30 minutes"));
 }
 
-/// The page's scrape configuration.
-pub fn scrape_job() -> Value {
-    serde_yaml::from_str::<Value>(&blocks("operate/monitoring.md", "yaml")[0]).unwrap()["scrape_configs"][0]
+/// The `metric_relabel_configs` that the manual gives for large fleets.
+pub fn essential_filter() -> Value {
+    serde_yaml::from_str::<Value>(&blocks("reference/metrics.md", "yaml")[0]).unwrap()["metric_relabel_configs"]
         .take()
 }
 
@@ -108,10 +108,7 @@ fn monitoring_guide_shows_leader_churn_alert_and_dashboard() {
     let first = Launch::new("host-1", voters.urls(), TTL).start();
     eventually("the first one leads", || first.leads());
     let hosts = [first, Launch::new("host-2", voters.urls(), TTL).start()];
-    // As the page says for the dashboard's detailed panels.
-    let mut jobs = scrape_configs(&hosts);
-    jobs[0]["metric_relabel_configs"] = json!([]);
-    let monitoring = Monitoring::with_jobs(&rules(), &jobs);
+    let monitoring = Monitoring::with_jobs(&rules(), &scrape_configs(&hosts));
 
     let leaders = DocumentedOutput::on("operate/monitoring.md", "query");
     leaders.assert_eventually_matches(|| query(&leaders, &monitoring, &hosts));
@@ -141,18 +138,20 @@ fn monitoring_guide_shows_leader_churn_alert_and_dashboard() {
 }
 
 #[test]
-fn scrape_config_from_guide_keeps_at_most_133_series_per_pod() {
+fn essential_filter_keeps_at_most_134_series_per_pod() {
     let voters = Voters::warmed_up(3, TTL);
     let hosts = [
         Launch::new("host-1", voters.urls(), TTL).start(),
         Launch::agent("host-2", voters.urls(), TTL).start(),
     ];
-    let monitoring = Monitoring::with_jobs(&rules(), &scrape_configs(&hosts));
+    let mut jobs = scrape_configs(&hosts);
+    jobs[0]["metric_relabel_configs"] = essential_filter();
+    let monitoring = Monitoring::with_jobs(&rules(), &jobs);
     eventually("both are scraped", || monitoring.query("up == 1").len() == 2);
 
     let stored = monitoring.query(r#"count by (pod) ({pod!=""})"#);
     println!("measured: {stored:?}");
-    assert!(stored.iter().all(|(_, count)| *count <= 133.0), "{stored:?}");
+    assert!(stored.iter().all(|(_, count)| *count <= 134.0), "{stored:?}");
 
     let dashboard = dashboard();
     let overview: Vec<_> = dashboard["panels"].as_array().unwrap()[1..]

@@ -11,7 +11,6 @@ spec:
     - port: quorate
       path: /metrics
       interval: 15s
-      metricRelabelings: {{- include "quorate-sidecar.essentialSeries" . | nindent 8 }}
 ---
 {{ include "quorate-sidecar.prometheusRule" .Subcharts.quorate }}
 {{- end }}
