@@ -8,6 +8,7 @@ use quorate_testkit::candidate::{Launch, Voters, eventually};
 use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
+use super::alerts_causes::CAUSE_METRIC;
 use super::harness::{BUNDLED_VOTERS, chart, object, render_with_bundled_voters, repo_root, template, tool};
 use super::hosts;
 
@@ -405,7 +406,9 @@ fn series_names(metrics: &str) -> BTreeSet<String> {
 fn rules_use_only_existing_series() {
     let voters = Voters::new(3);
     let agent = Launch::agent("agent", voters.urls(), quorate_testkit::TTL).start();
-    let exported = &exported_series() | &series_names(&agent.send_request("/metrics").1);
+    let mut exported = &exported_series() | &series_names(&agent.send_request("/metrics").1);
+    // `alerts_causes` provokes the churn without which this metric has no series.
+    exported.insert(CAUSE_METRIC.to_owned());
     let of_candidates = json!({"groups": [hosts::rules()["groups"][0]]});
     for spec in [rule_spec(&[]), rule_spec(&ELECTION_SET_ARGS), of_candidates] {
         let known = &exported | &recorded_by(&spec);

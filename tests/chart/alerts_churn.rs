@@ -9,7 +9,7 @@ use super::hosts;
 const POD: &str = r#"election="l",pod="a""#;
 const FIRING: &str = r#"count by (election, shard) (ALERTS{alertname="QuorateLeaseChurn"})"#;
 
-fn series(name: &str, labels: &str, values: &str) -> Value {
+pub fn series(name: &str, labels: &str, values: &str) -> Value {
     json!({"series": format!(r#"quorate_{name}{{namespace="n",{labels}}}"#), "values": values})
 }
 
@@ -23,7 +23,7 @@ fn ranked_timestamps(name: &str, labels: &str, count: u32, values: &str) -> Vec<
     (1..=count).map(ranked).collect()
 }
 
-fn churn(labels: &str, count: u32) -> Vec<Value> {
+pub fn churn(labels: &str, count: u32) -> Vec<Value> {
     ranked_timestamps("churn", labels, count, "_ Tx40")
 }
 
@@ -43,7 +43,7 @@ fn assert_case(rules: &Value, input: &[Vec<Value>], checks: &[Value]) {
     assert_cases(&json!({"rule_files": ["rules.yaml"], "tests": [case]}).to_string(), rules);
 }
 
-fn release_rules(more: &[&str]) -> Value {
+pub fn release_rules(more: &[&str]) -> Value {
     rule_spec(&[&["--namespace=n"], more].concat())
 }
 

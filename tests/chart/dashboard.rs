@@ -25,6 +25,13 @@ pub fn expressions(dashboard: &Value) -> Vec<String> {
     targets.map(|target| target["expr"].as_str().unwrap().to_owned()).collect()
 }
 
+/// A query of the first panel with this title, for all namespaces and elections.
+pub fn panel_query(title: &str, query: usize) -> String {
+    let dashboard = dashboard();
+    let panel = panels(&dashboard).into_iter().find(|panel| panel["title"] == title).unwrap();
+    panel["targets"][query]["expr"].as_str().unwrap().replace("$namespace", ".*").replace("$election", ".*")
+}
+
 #[test]
 fn promtool_parses_every_query() {
     let rules: Vec<_> = expressions(&dashboard())
@@ -208,12 +215,9 @@ fn scraped_twice(place: &str, pod: &str, leads: bool, sees_leader: bool) -> Vec<
 
 /// Expects a value for each set of labels from a query of the first panel with this title.
 fn panel_check(title: &str, query: usize, expected: &[(&str, i32)]) -> Value {
-    let dashboard = dashboard();
-    let panel = panels(&dashboard).into_iter().find(|panel| panel["title"] == title).unwrap();
-    let query = panel["targets"][query]["expr"].as_str().unwrap();
     let sample = |(labels, value): &(&str, i32)| json!({"labels": format!(r#"{{{labels},election="billing"}}"#), "value": value});
     json!({
-        "expr": query.replace("$namespace", ".*").replace("$election", ".*"),
+        "expr": panel_query(title, query),
         "eval_time": "1m",
         "exp_samples": expected.iter().map(sample).collect::<Vec<_>>(),
     })
@@ -316,8 +320,9 @@ fn candidates_of_all_set_ups() -> Vec<[String; 3]> {
 fn every_query_has_same_result_under_other_labels() {
     let all = expressions(&dashboard());
     let needed: BTreeSet<_> = all.iter().flat_map(|expression| series(expression)).collect();
-    let recorded: Vec<_> =
-        recorded_series().iter().map(|name| format!(r#"{name}{{election="orders",shard="s"}}"#)).collect();
+    let of_set_and_shard =
+        |name| ["", r#",shard="s""#].map(|shard| format!(r#"{name}{{election="orders"{shard}}}"#));
+    let recorded: Vec<_> = recorded_series().into_iter().flat_map(of_set_and_shard).collect();
     let metrics = exported_metrics();
     let lines = metrics.lines().chain(recorded.iter().map(String::as_str));
     let samples = lines.filter_map(|line| line.rsplit_once('}')?.0.split_once('{'));

@@ -13,6 +13,7 @@ use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
 use super::alerts::{alert, assert_cases, series};
+use super::alerts_causes::CAUSE_METRIC;
 use super::dashboard::{dashboard, expressions};
 use super::harness::{repo_root, tool};
 use super::monitoring::{Monitoring, shipped_manifest};
@@ -121,6 +122,12 @@ fn monitoring_guide_shows_leader_churn_alert_and_dashboard() {
     eventually("the alert arrives", || !monitoring.received_alerts().is_empty());
     let description = monitoring.received_alerts()[0]["annotations"]["description"].to_string();
     assert!(description.contains("The leader of production/orders changed 4 times"), "{description}");
+    assert!(description.contains("because an operator asked for a handover"), "{description}");
+
+    let mut dropped = series(&page("reference/alerts.md"));
+    dropped.retain(|name| name.starts_with("quorate_") && !name.starts_with("quorate_gate_"));
+    dropped.retain(|name| monitoring.query(&format!(r#"{{__name__=~"{name}(_bucket)?"}}"#)).is_empty());
+    assert!(dropped.is_empty(), "the runbooks name {dropped:?}");
 
     let has_data = |expression: &&String| {
         let chosen = expression.replace("$namespace", "production").replace("$election", "orders");
@@ -168,7 +175,8 @@ fn essential_filter_keeps_at_most_134_series_per_pod() {
 
     let readers = json!([rules()["groups"][0], shipped_manifest("standbys.yaml"), overview, first_steps]);
     let mut needed = series(&readers.to_string().replace("\\n", " "));
-    needed.retain(|name| name.starts_with("quorate_"));
+    // `alerts_causes` scrapes the causes, which exist only after churn, through this filter.
+    needed.retain(|name| name.starts_with("quorate_") && name != CAUSE_METRIC);
     needed.insert(r#"quorate_renew_headroom_ratio_bucket{le="0.3"}"#.to_owned());
     needed.retain(|name| monitoring.query(name).is_empty());
     assert!(needed.is_empty(), "{needed:?}");

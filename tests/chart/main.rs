@@ -6,6 +6,7 @@
 
 mod agent;
 mod alerts;
+mod alerts_causes;
 mod alerts_churn;
 mod alerts_end_to_end;
 mod commands;

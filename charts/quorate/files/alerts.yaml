@@ -174,6 +174,21 @@ groups:
           sum without (rank) (max by (job, namespace, kubernetes_namespace, k8s_namespace_name, election, shard, rank) (
             max_over_time(quorate_churn_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
           ) > bool time() - 900)
+      # The same changes by cause. Each rank counts once, however many candidates export it. A cause may be corrected later, so past
+      # scrapes fill in only the ranks that no present candidate has.
+      - record: quorate:lease_churn_by_cause
+        expr: |-
+          count by (job, namespace, kubernetes_namespace, k8s_namespace_name, election, shard, cause) (
+            topk by (job, namespace, kubernetes_namespace, k8s_namespace_name, election, shard, rank) (1,
+              1 + (quorate_churn_cause_timestamp_seconds{job=~"quorate(-sets)?",cause!="unknown"} > time() - 900)
+              or quorate_churn_cause_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 900
+            )
+            or on (job, namespace, kubernetes_namespace, k8s_namespace_name, election, shard, rank)
+            topk by (job, namespace, kubernetes_namespace, k8s_namespace_name, election, shard, rank) (1,
+              1 + (last_over_time(quorate_churn_cause_timestamp_seconds{job=~"quorate(-sets)?",cause!="unknown"}[15m]) > time() - 900)
+              or last_over_time(quorate_churn_cause_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+            )
+          )
       # If the history is lost and the candidates restart, no list is complete. This term still rises with each counted change.
       - record: quorate:churn_term
         expr: |-
@@ -199,7 +214,20 @@ groups:
           summary: Leadership changes hands too often.
           description: >-
             The leader of {{ with $labels.shard }}{{ . }} in {{ end }}{{ or $labels.namespace $labels.kubernetes_namespace $labels.k8s_namespace_name }}/{{ $labels.election }} changed
-            {{ $value | humanize }} times in 15 minutes, not counting rollouts.
+            {{ $value | humanize }} times in 15 minutes, not counting rollouts
+            {{- $scope := printf "job=%q,namespace=%q,kubernetes_namespace=%q,k8s_namespace_name=%q" $labels.job $labels.namespace $labels.kubernetes_namespace $labels.k8s_namespace_name }}
+            {{- $all := printf "max by (cause) (quorate:lease_churn_by_cause{%[1]s,election=%[2]q,shard=%[3]q} or quorate:lease_churn_by_cause{%[1]s,shard=%[2]q})" $scope $labels.election $labels.shard }}
+            {{- $main := printf "%s > %v / 2 unless label_replace(vector(1), 'cause', 'unknown', '', '')" $all $value | query }}
+            {{- range or $main (query $all) | sortByLabel "cause" }}{{ $cause := .Labels.cause }},
+            {{ if ge .Value $value }}each time{{ else if $main }}mostly{{ else if eq .Value 1.0 }}once{{ else }}{{ .Value }} times{{ end }}
+            {{ if eq $cause "voters" }}because voters did not answer or denied the lease
+            {{- else if eq $cause "stall" }}because its host or process stalled
+            {{- else if eq $cause "work" }}because the work failed, exited or was not ready
+            {{- else if eq $cause "killed" }}because its container or process was killed
+            {{- else if eq $cause "eviction" }}because its pod was evicted or deleted
+            {{- else if eq $cause "operator" }}because an operator asked for a handover
+            {{- else if eq $cause "restarts" }}because the service was restarted
+            {{- else }}for an unknown reason{{ end }}{{ end }}.
           runbook: docs/reference/alerts.md#quorateleasechurn
       # No alert reads the next four series: the threshold, the changes that do not count as churn, all changes, and those from crashes,
       # lost leases and failed work.
