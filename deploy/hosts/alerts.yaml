@@ -591,6 +591,28 @@ groups:
             work may have stopped without any other alert.
           runbook: docs/reference/alerts.md#quoratemetricsabsent
 
+      # The number of services' targets in the last five minutes. The last part gives 0 for other targets, and ends first. So the last
+      # sample says whether any target should be left. A Job's pod shows by its name, and a job on a host by its short life.
+      - record: quorate:expected_targets
+        expr: |-
+          sum by (job) (
+            (max_over_time(up{job=~"quorate(-sets)?"}[5m]) unless max_over_time(up{job=~"quorate(-sets)?",pod=~".+-[b-df-hj-np-tv-xz24-9]{5}|.{63}",pod!~".+-[4-9bcdf][0-9bcdf]{4,9}-.{5}"}[5m])) >= bool 0
+              and on (job) up{job=~"quorate(-sets)?"} offset 10m
+            or 0 * max_over_time(up{job=~"quorate(-sets)?"}[3m])
+          )
+      # Without a target, no other alert can fire. The range covers the wait, and then the time for which this alert lasts.
+      - alert: QuorateTargetsVanished
+        expr: |-
+          last_over_time(quorate:expected_targets{job=~"quorate(-sets)?"}[86700s]) > 0 unless quorate:expected_targets{job=~"quorate(-sets)?"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: All targets have vanished, so the other alerts cannot fire.
+          description: >-
+            The job {{ $labels.job }} has lost all its targets. Check its service discovery, unless you have retired its candidates.
+            This warning ends by itself after 24 hours.
+          runbook: docs/reference/alerts.md#quoratetargetsvanished
+
       # The other rules select by job. A target of the right job counts even while its scrapes fail. The job `quorate-injected`
       # belongs to the group `quorate-kubernetes`.
       - alert: QuorateJobNotWatched

@@ -133,3 +133,29 @@ tests:
       - {series: 'up{job="quorate-sets", pod="a"}', values: 0x40}
     alert_rule_test:
       - {eval_time: 6m, alertname: QuorateJobNotWatched}
+
+  - name: the service discovery loses all hosts
+    interval: 1m
+    input_series:
+      - {series: 'up{job="quorate", namespace="n", service="orders", pod="host-1:9797"}', values: 1x10 stale}
+      - {series: 'up{job="quorate", namespace="n", service="orders", pod="host-2:9797"}', values: 1x10 stale}
+      - {series: 'up{job="node", pod="host-1:9100"}', values: 1x21}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: QuorateTargetsVanished}
+      - eval_time: 21m
+        alertname: QuorateTargetsVanished
+        exp_alerts:
+          - exp_labels: {job: quorate, severity: warning}
+            exp_annotations:
+              summary: All targets have vanished, so the other alerts cannot fire.
+              description: The job quorate has lost all its targets. Check its service discovery, unless you have retired its candidates. This warning ends by itself after 24 hours.
+              runbook: docs/reference/alerts.md#quoratetargetsvanished
+
+  - name: neither a retired service next to one whose scrapes fail, nor a short job, is a loss of all targets
+    interval: 1m
+    input_series:
+      - {series: 'up{job="quorate", namespace="n", service="retired", pod="host-1:9797"}', values: 1x10 stale}
+      - {series: 'up{job="quorate", namespace="n", service="orders", pod="host-1:9798"}', values: 1x5 0x16}
+      - {series: 'up{job="quorate-sets", namespace="n", service="report", pod="host-1:9799"}', values: _x10 1 1 stale}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertname="QuorateTargetsVanished"}[1h])', eval_time: 21m, exp_samples: []}

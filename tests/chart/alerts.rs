@@ -176,6 +176,21 @@ fn rules_pass_injected_pod_cases() {
 }
 
 #[test]
+fn vanished_targets_of_injected_pods_raise_warning() {
+    let window = "--set=prometheusRule.alerts.TargetsVanished.window=20m";
+    let spec = rule_spec(&[&INJECTED_ARGS[..], &[window]].concat());
+    // The other rules would take promtool half a minute.
+    let mut own = rules(&spec);
+    own.retain(|rule| rule.to_string().contains("quorate:expected_targets"));
+    let rules = json!({"groups": [{"name": "targets", "rules": own}]});
+    let cases = include_str!("alerts-vanished.yaml");
+    assert_cases(cases, &rules);
+    let (_, of_all_rulers) = cases.split_once("  # Cases for any ruler.\n").unwrap();
+    let cases = format!("rule_files: [rules.yaml]\ntests:\n{of_all_rulers}");
+    assert_cases(&cases, &with_ruler_label(rules));
+}
+
+#[test]
 fn alerts_cover_both_own_and_injected_pods() {
     let both = rule_spec(&["--set=prometheusRule.injected=auto"]);
     assert_eq!(both["groups"][0], rule_spec(&[])["groups"][0]);
@@ -358,6 +373,16 @@ fn essential_series_filter_is_optional_and_matches_manual() {
     }
 }
 
+/// The runbooks tell users of Mimir to allow this number.
+#[test]
+fn groups_have_at_most_50_rules() {
+    for spec in [rule_spec(&["--set=prometheusRule.injected=true,injector.enabled=true"]), hosts::rules()] {
+        for group in spec["groups"].as_array().unwrap() {
+            assert!(group["rules"].as_array().unwrap().len() <= 50, "{}", group["name"]);
+        }
+    }
+}
+
 #[test]
 fn every_alert_has_a_runbook() {
     let manual = fs::read_to_string(repo_root().join("docs/reference/alerts.md")).unwrap();
@@ -414,7 +439,9 @@ fn rules_use_only_existing_series() {
         let known = &exported | &recorded_by(&spec);
         for alert in rules(&spec) {
             let named = series(alert["expr"].as_str().unwrap());
-            assert!(!named.is_empty() || alert["alert"] == "QuorateMetricsAbsent", "{alert}");
+            let reads_only_up =
+                alert["alert"] == "QuorateMetricsAbsent" || alert["record"] == "quorate:expected_targets";
+            assert!(!named.is_empty() || reads_only_up, "{alert}");
             let absent: Vec<_> = named.difference(&known).collect();
             assert!(absent.is_empty(), "{alert}: {absent:?}");
         }

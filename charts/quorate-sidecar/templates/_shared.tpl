@@ -1265,6 +1265,7 @@ removes an annotation that only a failed upgrade has set. */}}
 - {name: EpochReset, threshold: 1, window: 30m}
 - {name: VoterChangeUnfinished}
 - {name: MetricsAbsent}
+- {name: TargetsVanished, about: targets, window: 24h}
 - {name: JobNotWatched, about: jobs}
 - {name: VotersNearCapacity, about: capacity, threshold: 1}
 - {name: PodWithoutCandidate, about: injector}
@@ -1744,6 +1745,7 @@ max {{ .perCandidate }} (
   name, labels           its name, and the labels of all its rules
   candidates, agents     whether it has the alerts about these
   jobs                   whether it has the alert about the names of scrape jobs
+  targets                for the alert about vanished targets: the selector of their `record`, and the `namespace` of a release
   voters                 for the alerts about voters: their `selectors`, and the labels `by` which they fire
   capacity, injector     for the alerts about these: the number of pods that the voters carry, and the injector's selectors
   offByDefault           the alerts that it has only on request
@@ -1779,6 +1781,8 @@ max {{ .perCandidate }} (
   {{- $selectors := include "quorate-sidecar.seriesSelectors" (dict "namespaces" $served "matchers" $matchers) | fromJson -}}
   {{- $injected := dict "name" (printf "quorate-injected.%s" .Release.Name) "labels" $labels "selectors" $selectors "isPlain" false "isInjected" true
         "candidates" true "agents" true "hasNamed" true "hasSets" true "capacity" (include "quorate-sidecar.bundledCapacity" . | int) -}}
+  {{- $record := printf "{namespace=%q,quorate_dev_release=%q}" .Release.Namespace .Release.Name -}}
+  {{- $_ := set $injected "targets" (dict "record" $record "namespace" .Release.Namespace) -}}
   {{- /* Only one group has the alerts about the voters. */ -}}
   {{- if or (eq $coverage "true") (eq $replicas "0") $isShared (.Values.injector).enabled -}}
     {{- $_ := set $injected "voters" (dict "selectors" (append $release.voters.selectors $selectors) "by" (list "cluster")) -}}
@@ -1806,7 +1810,7 @@ max {{ .perCandidate }} (
 {{- define "quorate-sidecar.plainRuleGroups" -}}
 {{- $selectors := include "quorate-sidecar.seriesSelectors" (dict "matchers" `job=~"quorate(-sets)?"` "named" `job="quorate"`) | fromJson -}}
 {{- $candidates := dict "name" "quorate" "isPlain" true "selectors" $selectors
-      "candidates" true "agents" true "jobs" true "hasNamed" true "hasSets" true
+      "candidates" true "agents" true "jobs" true "hasNamed" true "hasSets" true "targets" (dict "record" $selectors.pods)
       "voters" (dict "selectors" (list $selectors) "by" (list (include "quorate-sidecar.namespaceLabels" .))) -}}
 {{- $kubernetes := dict "name" "quorate-kubernetes" "isPlain" true "selectors" (dict "pods" `{job="quorate-injected"}`) "capacity" 200
       "injector" (dict "isReachable" true "isMonitored" true "pods" `{job="quorate-injector"}` "reports" `{job="quorate-injector"}`
@@ -2112,7 +2116,8 @@ sum by ({{ .by }}) (max {{ $open }}
     runbook: docs/reference/alerts.md#quoratesplitbrain
 {{- end }}
 
-{{/* The alerts about candidates that do not respond to scrapes, or that no rule selects. _alert.tpl describes the context of these templates. */}}
+{{/* The alerts about candidates that do not respond to scrapes, that have vanished, or that no rule selects. _alert.tpl describes the
+context of these templates. */}}
 
 {{/* The services whose targets are all down, or in a crash loop. Takes `up`, a selector that is open for further matchers, the labels
 `by` that name a service, and a format `labelled` that gives these labels to a target. `share` may replace the average of `up`. */}}
@@ -2196,6 +2201,54 @@ or 0 * group by ({{ .by }}) (
       {{- end }} responds to scrapes, or only briefly, as in a crash loop. The
       work may have stopped without any other alert.
     runbook: docs/reference/alerts.md#quoratemetricsabsent
+{{- end }}
+
+{{- define "quorate-sidecar.rules.TargetsVanished" }}
+{{- $recent := printf "max_over_time(up%s[5m])" .joined }}
+{{- $pod := "cluster, namespace, pod" }}
+{{- $ofService := `kube_pod_info{created_by_kind=~"ReplicaSet|StatefulSet|DaemonSet"}` }}
+{{- /* A generated name without the hash of a Deployment, or one that Kubernetes has shortened. */}}
+{{- $mayBeJob := printf `max_over_time(up%spod=~".+-[b-df-hj-np-tv-xz24-9]{5}|.{63}",pod!~".+-[4-9bcdf][0-9bcdf]{4,9}-.{5}"}[5m])` .joinedWith }}
+{{- $expected := print "quorate:expected_targets" .targets.record }}
+# The number of services' targets in the last five minutes. The last part gives 0 for other targets, and ends first. So the last
+# sample says whether any target should be left. A Job's pod shows by its name, and a job on a host by its short life.
+- record: quorate:expected_targets
+  expr: |-
+    {{- if .isPlain }}
+    sum by (job) (
+      ({{ $recent }} unless {{ $mayBeJob }}) >= bool 0
+        and on (job) up{{ .pods }} offset 10m
+      or 0 * max_over_time(up{{ .pods }}[3m])
+    )
+    {{- else }}
+    {{- /* kube-state-metrics knows a pod's owner, and that a pod is gone, unless that exporter has vanished, too. */}}
+    sum by (cluster) ((
+      (
+        {{ $recent }} and on ({{ $pod }}) {{ $ofService }}
+        or {{ $recent }} unless {{ $mayBeJob }}
+          unless on ({{ $pod }}) (last_over_time(kube_pod_info[10m]) and on (cluster) kube_pod_info)
+      ) >= bool 0
+      or 0 * max_over_time(up{{ .joined }}[3m])
+    ) and on (namespace) max_over_time(up{{ .pods }}[5m]))
+  labels: {namespace: {{ quote .targets.namespace }}}
+    {{- end }}
+# Without a target, no other alert can fire. The range covers the wait, and then the time for which this alert lasts.
+- alert: QuorateTargetsVanished
+  expr: |-
+    last_over_time({{ $expected }}[{{ add .seconds 300 }}s]) > 0 unless {{ $expected }}
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: All targets have vanished, so the other alerts cannot fire.
+    description: >-
+      {{- if .isPlain }}
+      The job {{`{{ $labels.job }}`}} has lost all its targets. Check its service discovery, unless you have retired its candidates.
+      {{- else }}
+      Prometheus has lost all injected pods of the release {{`{{ $labels.namespace }}/{{ $labels.quorate_dev_release }}`}} as targets.
+      Check the release's monitor, unless you have removed these pods.
+      {{- end }}
+      This warning ends by itself after {{ .windowInWords }}.
+    runbook: docs/reference/alerts.md#quoratetargetsvanished
 {{- end }}
 
 {{- define "quorate-sidecar.rules.JobNotWatched" }}
