@@ -142,6 +142,40 @@ tests:
               description: The leader of n/l changed 4 times in 15 minutes, not counting rollouts.
               runbook: docs/reference/alerts.md#quorateleasechurn
 
+  - name: work that does not stop is reported after ten minutes, and clears when it has stopped
+    interval: 1m
+    input_series:
+      - {series: 'quorate_stopping_seconds{namespace="n",election="l",pod="a"}', values: '0+60x12 0'}
+      - {series: 'quorate_work_state{namespace="n",election="l",pod="a",state="stopping"}', values: '0x13'}
+      - {series: 'quorate_stopping_seconds{namespace="n",election="l",pod="b"}', values: '0x13'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: QuorateWorkNotStopping}
+      - eval_time: 11m
+        alertname: QuorateWorkNotStopping
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: n, election: l, pod: a}
+            exp_annotations:
+              summary: A leader's work does not stop.
+              description: a leads n/l, and its work was asked to stop 11m 0s ago. No other candidate can take over until the work has stopped.
+              runbook: docs/reference/alerts.md#quorateworknotstopping
+      - {eval_time: 13m, alertname: QuorateWorkNotStopping}
+
+  - name: a command and the client of an agent may use the longest drain timeout, but no more
+    interval: 1m
+    input_series:
+      - {series: 'quorate_stopping_seconds{namespace="n",election="l",pod="exec"}', values: '3540+60x3'}
+      - {series: 'quorate_work_state{namespace="n",election="l",pod="exec",state="stopping"}', values: '1x3'}
+      - {series: 'quorate_stopping_seconds{namespace="n",election="l",pod="agent"}', values: '3540+60x3'}
+      - {series: 'quorate_leases_held{namespace="n",pod="agent",kind="campaign"}', values: '1x3'}
+      - {series: 'quorate_stopping_seconds{namespace="n",election="l",pod="library"}', values: '3540+60x3'}
+    promql_expr_test:
+      - expr: &not-stopping 'count by (pod) (ALERTS{alertname="QuorateWorkNotStopping"})'
+        eval_time: 1m
+        exp_samples: [{labels: '{pod="library"}', value: 1}]
+      - expr: *not-stopping
+        eval_time: 2m
+        exp_samples: [{labels: '{pod="library"}', value: 1}, {labels: '{pod="exec"}', value: 1}, {labels: '{pod="agent"}', value: 1}]
+
   - name: five voters, of which two, then three are away
     interval: 15s
     input_series:

@@ -100,6 +100,24 @@ groups:
             for {{ $value | humanizeDuration }}.
           runbook: docs/reference/alerts.md#quorateworknotready
 
+      # The leader measures the time. Under `exec` and behind an agent, work may take its whole drain timeout, which is at most an hour, and
+      # is then cut off. So the second part leaves out their stops until that hour is over. A library has no state of its work.
+      - alert: QuorateWorkNotStopping
+        expr: |-
+          max by (job, namespace, kubernetes_namespace, k8s_namespace_name, election, pod, k8s_pod_name, pod_name, kubernetes_pod_name) (
+            quorate_stopping_seconds{job=~"quorate(-sets)?"} unless (
+              quorate_stopping_seconds{job=~"quorate(-sets)?"} < 3660
+                and ignoring (election, kind, state) (quorate_work_state{job=~"quorate(-sets)?"} > 0 or quorate_leases_held)
+            )
+          ) > 600
+        labels: {severity: warning}
+        annotations:
+          summary: A leader's work does not stop.
+          description: >-
+            {{ or $labels.pod $labels.k8s_pod_name $labels.pod_name $labels.kubernetes_pod_name }} leads {{ or $labels.namespace $labels.kubernetes_namespace $labels.k8s_namespace_name }}/{{ $labels.election }}, and its work was asked to stop
+            {{ $value | humanizeDuration }} ago. No other candidate can take over until the work has stopped.
+          runbook: docs/reference/alerts.md#quorateworknotstopping
+
       # Kubernetes reports a stalled rollout later, and never with `readiness: leader`. Each further trial restarts the wait.
       - alert: QuorateRevisionFailed
         expr: |-

@@ -110,6 +110,26 @@
     runbook: docs/reference/alerts.md#quorateworknotready
 {{- end }}
 
+{{- define "quorate.rules.WorkNotStopping" }}
+# The leader measures the time. Under `exec` and behind an agent, work may take its whole drain timeout, which is at most an hour, and
+# is then cut off. So the second part leaves out their stops until that hour is over. A library has no state of its work.
+- alert: QuorateWorkNotStopping
+  expr: |-
+    max by ({{ .by }}, {{ .podLabels }}) (
+      quorate_stopping_seconds{{ .pods }} unless (
+        quorate_stopping_seconds{{ .joined }} < 3660
+          and ignoring (election, kind, state) (quorate_work_state{{ .joined }} > 0 or quorate_leases_held)
+      )
+    ) > {{ .threshold }}
+  labels: {severity: warning}
+  annotations:
+    summary: A leader's work does not stop.
+    description: >-
+      {{ .podName }} leads {{ .election }}, and its work was asked to stop
+      {{`{{ $value | humanizeDuration }}`}} ago. No other candidate can take over until the work has stopped.
+    runbook: docs/reference/alerts.md#quorateworknotstopping
+{{- end }}
+
 {{- define "quorate.rules.RevisionFailed" }}
 # Kubernetes reports a stalled rollout later, and never with `readiness: leader`. Each further trial restarts the wait.
 - alert: QuorateRevisionFailed
