@@ -66,13 +66,6 @@ pub fn forked(py: Python<'_>) -> PyErr {
     exception(py, "ForkedError", ())
 }
 
-/// The exception for an asyncio call during interpreter shutdown, when no thread would wake the event loop.
-pub fn closed(py: Python<'_>) -> PyErr {
-    let text = "the program is exiting, so asyncio calls cannot complete: use a lock without asyncio here, or \
-                register this function with atexit after the import of quorate";
-    exception(py, "QuorateError", (text,))
-}
-
 /// The exception for reading the result of a cancelled operation.
 pub fn cancelled(py: Python<'_>) -> PyErr {
     exception(py, "QuorateError", ("the operation was cancelled",))

@@ -5,11 +5,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use futures_util::future::join_all;
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PySystemExit;
 use pyo3::prelude::*;
 use quorate::{EndReason, Leadership, Lock, NotAcquired};
+use tokio::task::JoinHandle;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::deadline::Deadline;
@@ -20,6 +22,11 @@ use crate::logs::Record;
 use crate::pending::{Pending, with_timeout};
 use crate::process_local::ProcessLocal;
 use crate::runtime::Service;
+
+/// How long an `async with` block runs before its lease is watched, unless the deadline is sooner. Watching
+/// wakes the runtime's thread twice, which a short block is spared. Only a renewal finds that a lease is lost,
+/// and renewals are at least 40 times as far apart.
+const WATCH_DELAY: Duration = Duration::from_millis(5);
 
 /// The lease of one term. The lease is released by `release`, or in the background when the last reference is
 /// gone, unless `needs_release` is set.
@@ -95,7 +102,7 @@ impl Shared {
     /// Releases the lease at the end of the program, unless a timer will release it.
     pub fn end(&self) {
         if self.held().as_ref().is_some_and(|held| held.timer.is_none()) {
-            drop(self.release(true));
+            drop(self.release());
         }
     }
 
@@ -109,27 +116,33 @@ impl Shared {
             drop(leadership);
             tokio::time::sleep(kept.read_leaderships(Leaderships::remaining).unwrap_or_default()).await;
             // Release explicitly, because the election may still have a handle to the lease.
-            drop(kept.release(true));
+            drop(kept.release());
         });
     }
 
-    /// Releases the lease in the background, even if the returned future is dropped. That future does not
-    /// wait for a `hold_at_least` that runs in the background.
-    fn release(&self, skip_hold: bool) -> impl Future<Output = ()> + use<> {
-        let releasing = self.take().and_then(|mut held| {
+    /// Releases the lease in the background, and skips `hold_at_least`.
+    fn release(&self) -> Option<JoinHandle<()>> {
+        self.release_then(true, || ())
+    }
+
+    /// Releases the lease in the background, and then calls `done`. Neither `done` nor the returned task waits
+    /// for a `hold_at_least` that runs in the background.
+    fn release_then(&self, skip_hold: bool, done: impl FnOnce() + Send + 'static) -> Option<JoinHandle<()>> {
+        if let Some(mut held) = self.take() {
             held.hold = held.hold.filter(|hold| !skip_hold && hold.is_active());
-            if held.hold.is_some_and(|hold| hold.is_in_background()) {
-                self.service.holds.spawn(held.release(), self.service.runtime.handle());
-                return None;
+            if held.hold.is_none_or(|hold| !hold.is_in_background()) {
+                return Some(self.service.release(held.release().map(|()| done())));
             }
-            Some(self.service.release(held.release()))
-        });
-        async move {
-            if let Some(releasing) = releasing {
-                // An error means that the process ends.
-                let _ = releasing.await;
-            }
+            self.service.holds.spawn(held.release(), self.service.runtime.handle());
         }
+        done();
+        None
+    }
+
+    fn begin_release(&self, skip_hold: bool) -> Pending {
+        let (pending, completion) = Pending::detached();
+        self.release_then(skip_hold, || completion.finish((), |py, ()| Ok(py.None())));
+        pending
     }
 }
 
@@ -169,8 +182,9 @@ impl Lease {
 
     /// Releases the lease at once. Call this only after the work has stopped.
     pub async fn end(&self) {
-        if let Some(shared) = self.shared.get() {
-            shared.release(true).await;
+        if let Some(releasing) = self.shared.get().and_then(|shared| shared.release()) {
+            // An error means that the process ends.
+            let _ = releasing.await;
         }
     }
 
@@ -238,7 +252,7 @@ impl Lease {
     /// stop.
     fn warn(&self, message: String) {
         if let Some(shared) = self.shared.get() {
-            shared.service.queue.log(Record::warning(message));
+            shared.service.logs.send(Record::warning(message));
         }
     }
 
@@ -284,16 +298,21 @@ impl Lease {
         Pending::begin_until(deadline, wait, |py, reason| reason.into_py_any(py))
     }
 
+    /// In how many seconds an `async with` block has to begin its `wait`.
+    fn watch_delay(&self) -> f64 {
+        self.read_leaderships(Leaderships::time_to_stop).unwrap_or_default().min(WATCH_DELAY).as_secs_f64()
+    }
+
     /// Releases the lease. Call this only after the work has stopped. The release continues even if the
     /// caller does not wait.
     fn release(&self, py: Python<'_>) -> PyResult<Pending> {
-        Pending::begin(self.shared(py)?.release(true), |py, ()| Ok(py.None()))
+        Ok(self.shared(py)?.begin_release(true))
     }
 
     /// Releases the lease at the end of a `with` block. If the block succeeded, the lease is first kept until
     /// `hold_at_least` has passed.
     pub fn leave(&self, py: Python<'_>, error: &Bound<'_, PyAny>) -> PyResult<Pending> {
-        Pending::begin(self.shared(py)?.release(has_failed(error).unwrap_or(true)), |py, ()| Ok(py.None()))
+        Ok(self.shared(py)?.begin_release(has_failed(error).unwrap_or(true)))
     }
 
     /// Releases the lease after `limit` milliseconds. Until then the lease is kept, even without any
@@ -303,7 +322,7 @@ impl Lease {
         let kept = Arc::clone(shared);
         let timer = shared.service.runtime.spawn(async move {
             tokio::time::sleep(Duration::from_millis(limit)).await;
-            drop(kept.release(true));
+            drop(kept.release());
         });
         if let Some(held) = &mut *shared.held() {
             held.timer = Some(AbortOnDropHandle::new(timer));
@@ -329,14 +348,14 @@ impl Drop for Lease {
         } else {
             if needs_release {
                 // Release explicitly, because the election may still have a handle to the lease.
-                drop(shared.release(true));
+                drop(shared.release());
             }
             "was released"
         };
 
         let name = &self.name;
         let term = self.term;
-        shared.service.queue.log(Record::warning(format!(
+        shared.service.logs.send(Record::warning(format!(
             "'{name}' (term {term}) {outcome} because nothing refers to its lease: use `with`, or keep it until release()"
         )));
     }
@@ -345,7 +364,7 @@ impl Drop for Lease {
 impl Drop for Shared {
     fn drop(&mut self) {
         self.service.leases().remove(&ptr::from_ref(self).addr());
-        drop(self.release(true));
+        drop(self.release());
     }
 }
 

@@ -5,9 +5,9 @@
 //! and package/quorate/_native.pyi describes the native module.
 //!
 //! - An operation that takes time runs on a runtime of the process and is a `pending::Pending`: a thread
-//!   waits for it without the GIL, an event loop gets a callback.
+//!   waits for it without the GIL, an event loop is woken through a pipe (`inbox`).
 //! - No thread of the runtime ever waits for the GIL, so a busy Python program renews its leases in time.
-//!   Calls to Python go through queues to threads that may wait for the GIL (`runtime::serve`).
+//!   Logs go through a queue to a thread that may wait for the GIL (`runtime::write_logs`).
 //! - A forked child neither uses nor drops its parent's native values (`process_local`).
 
 mod background;
@@ -18,6 +18,7 @@ mod elections;
 mod errors;
 mod events;
 mod hold;
+mod inbox;
 mod leaderships;
 mod lease;
 mod lock;
@@ -44,6 +45,8 @@ mod native {
     #[pymodule_export]
     use super::hold::wait_for_holds;
     #[pymodule_export]
+    use super::inbox::Inbox;
+    #[pymodule_export]
     use super::lease::Lease;
     #[pymodule_export]
     use super::metrics::Metrics;
@@ -52,7 +55,7 @@ mod native {
     #[pymodule_export]
     use super::pending::Pending;
     #[pymodule_export]
-    use super::runtime::{after_fork, before_fork, close, end_work, forked, is_closed};
+    use super::runtime::{after_fork, before_fork, close, end_work, forked};
     #[pymodule_export]
     use super::voters::Voters;
 

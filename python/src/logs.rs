@@ -9,7 +9,7 @@ use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record as Values};
 use tracing::{Event, Level, Metadata, Subscriber};
 
-use crate::runtime::Queue;
+use crate::runtime::LogQueue;
 
 /// The level WARNING of Python's `logging`.
 const WARNING: u8 = 30;
@@ -34,11 +34,11 @@ impl Record {
 thread_local! {
     /// The queue for this thread's logs. Only the runtime's threads log, and a forked child starts its own
     /// threads.
-    static QUEUE: OnceCell<Queue> = const { OnceCell::new() };
+    static QUEUE: OnceCell<LogQueue> = const { OnceCell::new() };
 }
 
 /// Sends the logs of this thread to a queue.
-pub fn send_to(queue: &Queue) {
+pub fn send_to(queue: &LogQueue) {
     QUEUE.with(|current| {
         // Called once per thread.
         let _ = current.set(queue.clone());
@@ -72,7 +72,7 @@ impl Subscriber for ToPython {
             _ => 20,
         };
         let record = Record { level, message: line.message + &line.fields };
-        QUEUE.with(|queue| queue.get().map(|queue| queue.log(record)));
+        QUEUE.with(|queue| queue.get().map(|queue| queue.send(record)));
     }
 
     // The library has no spans.

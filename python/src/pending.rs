@@ -9,9 +9,10 @@ use tokio::task::AbortHandle;
 
 use crate::deadline::Deadline;
 use crate::errors;
+use crate::inbox::{Inbox, Wakeup};
 use crate::lease::reason_name;
 use crate::process_local::ProcessLocal;
-use crate::runtime::{self, Queue, Service};
+use crate::runtime::{self, Service};
 
 /// How long the main thread waits before it handles signals. Nobody notices such a delay after a Ctrl-C.
 const SIGNAL_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -22,14 +23,17 @@ type Response = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
 /// Python's handle to an asynchronous operation that is running, has ended, or was cancelled.
 #[pyclass(frozen)]
 pub struct Pending {
-    home: ProcessLocal<(Arc<Outcome>, AbortHandle)>,
+    /// The outcome, and the task that a cancellation aborts.
+    home: ProcessLocal<(Arc<Outcome>, Option<AbortHandle>)>,
 }
 
 #[derive(Default)]
 struct Slot {
     is_over: bool,
     response: Option<Response>,
-    callback: Option<Py<PyAny>>,
+    /// Whether a thread waits for `Outcome::ended`. Notifying nobody would still cost a system call.
+    has_waiting_thread: bool,
+    wakeup: Option<Wakeup>,
     /// The lease deadline at which the waiting thread ends the operation. Dropped when the operation ends.
     deadline: Option<Deadline>,
 }
@@ -38,8 +42,10 @@ struct Outcome {
     slot: Mutex<Slot>,
     has_deadline: bool,
     ended: Condvar,
-    queue: Queue,
 }
+
+/// Ends an operation. If dropped, as when its task is aborted or panics, the operation ends without a result.
+pub struct Completion(Arc<Outcome>);
 
 impl Pending {
     /// Starts an operation. `convert` converts its result to a Python value.
@@ -58,16 +64,16 @@ impl Pending {
         convert: fn(Python<'_>, T) -> PyResult<Py<PyAny>>,
     ) -> PyResult<Self> {
         let service = Service::current()?;
-        let queue = service.queue.clone();
-        let has_deadline = deadline.is_some();
-        let slot = Mutex::new(Slot { deadline, ..Slot::default() });
-        let outcome = Arc::new(Outcome { slot, has_deadline, ended: Condvar::new(), queue });
-        let end = EndGuard(Arc::clone(&outcome));
-        let task = service.runtime.spawn(async move {
-            let value = operation.await;
-            end.0.end(Some(Box::new(move |py| convert(py, value))));
-        });
-        Ok(Self { home: ProcessLocal::new((outcome, task.abort_handle())) })
+        let outcome = Outcome::new(deadline);
+        let completion = Completion(Arc::clone(&outcome));
+        let task = service.runtime.spawn(async move { completion.finish(operation.await, convert) });
+        Ok(Self { home: ProcessLocal::new((outcome, Some(task.abort_handle()))) })
+    }
+
+    /// Returns a handle to work that runs elsewhere, and continues if the handle is cancelled.
+    pub fn detached() -> (Self, Completion) {
+        let outcome = Outcome::new(None);
+        (Self { home: ProcessLocal::new((Arc::clone(&outcome), None)) }, Completion(outcome))
     }
 }
 
@@ -90,17 +96,16 @@ impl Pending {
         self.result(py)
     }
 
-    /// Calls back once the operation has ended, from the thread for callbacks.
-    fn then(&self, py: Python<'_>, callback: Py<PyAny>) -> PyResult<()> {
-        if runtime::is_closed() {
-            return Err(errors::closed(py));
-        }
-        let (outcome, _) = self.home.get().ok_or_else(|| errors::forked(py))?;
+    /// Puts `key` into an event loop's inbox once the operation has ended.
+    fn then(&self, py: Python<'_>, inbox: &Inbox, key: u64) -> PyResult<()> {
+        let ((outcome, _), wakeup) =
+            self.home.get().zip(inbox.wakeup(key)).ok_or_else(|| errors::forked(py))?;
         let mut slot = outcome.slot();
         if slot.is_over {
-            outcome.queue.call(callback);
+            drop(slot);
+            wakeup.send();
         } else {
-            slot.callback = Some(callback);
+            slot.wakeup = Some(wakeup);
         }
         Ok(())
     }
@@ -122,10 +127,11 @@ impl Pending {
     /// Cancels the operation. Releases a lease that it has obtained meanwhile. Does nothing once the result was taken.
     fn cancel(&self) {
         if let Some((outcome, task)) = self.home.get() {
-            task.abort();
-            // Nobody waits for the callback any more, and its event loop may be closed.
-            let callback = outcome.slot().callback.take();
-            drop(callback);
+            // Nobody waits for the wake-up any more.
+            outcome.slot().wakeup = None;
+            if let Some(task) = task {
+                task.abort();
+            }
             outcome.end(None);
             // Drop the response after unlocking the slot, because the response may own a lease.
             let response = outcome.slot().response.take();
@@ -135,6 +141,12 @@ impl Pending {
 }
 
 impl Outcome {
+    fn new(deadline: Option<Deadline>) -> Arc<Self> {
+        let has_deadline = deadline.is_some();
+        let slot = Mutex::new(Slot { deadline, ..Slot::default() });
+        Arc::new(Self { slot, has_deadline, ended: Condvar::new() })
+    }
+
     fn slot(&self) -> MutexGuard<'_, Slot> {
         self.slot.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -155,7 +167,8 @@ impl Outcome {
         let is_running = |slot: &mut Slot| !slot.is_over;
         let timeout =
             self.check_deadline().into_iter().chain(is_main_thread.then_some(SIGNAL_POLL_INTERVAL)).min();
-        let slot = self.slot();
+        let mut slot = self.slot();
+        slot.has_waiting_thread = true;
         if let Some(timeout) = timeout {
             let waited = self.ended.wait_timeout_while(slot, timeout, is_running);
             return waited.unwrap_or_else(PoisonError::into_inner).0.is_over;
@@ -170,14 +183,29 @@ impl Outcome {
             return;
         }
         (slot.is_over, slot.response) = (true, response);
-        let callback = slot.callback.take();
+        let has_waiting_thread = slot.has_waiting_thread;
+        let wakeup = slot.wakeup.take();
         let deadline = slot.deadline.take();
         drop(slot);
         drop(deadline);
-        self.ended.notify_all();
-        if let Some(callback) = callback {
-            self.queue.call(callback);
+        if has_waiting_thread {
+            self.ended.notify_all();
         }
+        if let Some(wakeup) = wakeup {
+            wakeup.send();
+        }
+    }
+}
+
+impl Completion {
+    pub fn finish<T: Send + 'static>(self, value: T, convert: fn(Python<'_>, T) -> PyResult<Py<PyAny>>) {
+        self.0.end(Some(Box::new(move |py| convert(py, value))));
+    }
+}
+
+impl Drop for Completion {
+    fn drop(&mut self) {
+        self.0.end(None);
     }
 }
 
@@ -186,14 +214,5 @@ pub async fn with_timeout<T>(limit: Option<u64>, operation: impl Future<Output =
     match limit {
         None => Some(operation.await),
         Some(limit) => tokio::time::timeout(Duration::from_millis(limit), operation).await.ok(),
-    }
-}
-
-/// A guard that marks an operation as ended if its task is aborted or panics.
-struct EndGuard(Arc<Outcome>);
-
-impl Drop for EndGuard {
-    fn drop(&mut self) {
-        self.0.end(None);
     }
 }

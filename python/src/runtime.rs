@@ -1,4 +1,4 @@
-//! The package's threads in this process: one thread renews the leases, and two threads call Python.
+//! The package's threads in this process: one thread renews the leases, and one passes the logs to Python.
 
 use std::cell::Cell;
 use std::collections::HashMap;
@@ -27,7 +27,7 @@ use crate::process_local::{self, PerProcess};
 /// How long a fork waits for the current step of the runtime's thread: microseconds, unless the machine is
 /// busy.
 const FORK_PAUSE_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long interpreter shutdown waits for leases to be released, and for each drain of the queues to Python.
+/// How long interpreter shutdown waits for leases to be released, and for each drain of the log queue.
 /// The time is longer than a voter takes to respond.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long interpreter shutdown waits for candidates to write their last notes to the voters, which the
@@ -42,15 +42,15 @@ const LOG_QUEUE_CAPACITY: usize = 1000;
 
 static CURRENT: PerProcess<&'static Service> = PerProcess::new();
 
-/// The tokio runtime and the queues to Python of one process. Never dropped: the threads run until the
+/// The tokio runtime and the log queue of one process. Never dropped: the threads run until the
 /// process exits.
 pub struct Service {
     pub runtime: Runtime,
-    pub queue: Queue,
+    pub logs: LogQueue,
     /// Cancelled when the program exits, which stops all background campaigns.
     pub ending: CancellationToken,
     pub holds: Holds,
-    /// A channel that closes once the threads that call Python are attached to the interpreter.
+    /// A channel that closes once the thread for logs is attached to the interpreter.
     attaching: Mutex<Receiver<Infallible>>,
     releases: TaskTracker,
     /// The tasks that end elections and sets.
@@ -61,31 +61,24 @@ pub struct Service {
 /// The leases that were not dropped yet, by address.
 type Leases = HashMap<usize, Weak<Shared>>;
 
-/// Passes callbacks and log records to Python, without waiting for the GIL.
+/// Passes log records to Python, without waiting for the GIL.
 #[derive(Clone)]
-pub struct Queue {
-    calls: Sender<Py<PyAny>>,
-    logs: SyncSender<Record>,
-    /// The number of callbacks and log records that Python has not handled yet.
+pub struct LogQueue {
+    records: SyncSender<Record>,
+    /// The number of records that Python has not handled yet.
     waiting: Arc<AtomicUsize>,
 }
 
-impl Queue {
-    pub fn call(&self, callback: Py<PyAny>) {
+impl LogQueue {
+    pub fn send(&self, record: Record) {
         self.waiting.fetch_add(1, Ordering::SeqCst);
-        // The receiver is never dropped.
-        let _ = self.calls.send(callback);
-    }
-
-    pub fn log(&self, record: Record) {
-        self.waiting.fetch_add(1, Ordering::SeqCst);
-        if self.logs.try_send(record).is_err() {
+        if self.records.try_send(record).is_err() {
             // Too many logs are waiting.
             self.waiting.fetch_sub(1, Ordering::SeqCst);
         }
     }
 
-    /// Waits for a limited time until Python has handled all queued callbacks and log records.
+    /// Waits for a limited time until Python has handled all queued records.
     fn drain(&self) {
         for _ in 0..RELEASE_TIMEOUT.as_millis() {
             if self.waiting.load(Ordering::SeqCst) == 0 {
@@ -108,12 +101,11 @@ impl Service {
     }
 
     fn start() -> Result<Self, io::Error> {
-        let (calls, callbacks) = channel();
-        let (logs, records) = sync_channel(LOG_QUEUE_CAPACITY);
+        let (sender, records) = sync_channel(LOG_QUEUE_CAPACITY);
         let waiting = Arc::<AtomicUsize>::default();
-        let queue = Queue { calls, logs, waiting: Arc::clone(&waiting) };
+        let logs = LogQueue { records: sender, waiting: Arc::clone(&waiting) };
 
-        let for_logs = queue.clone();
+        let for_logs = logs.clone();
         let runtime = Builder::new_multi_thread()
             // One worker thread is enough, because elections only wait for voters. A fork has to pause that
             // thread.
@@ -124,15 +116,12 @@ impl Service {
             .build()?;
 
         let (attaches, attaching) = channel();
-        let call = |py: Python<'_>, callback: Py<PyAny>| callback.call0(py).map(drop);
-        serve("quorate-calls", callbacks, Arc::clone(&waiting), attaches.clone(), call)?;
-        // Logs get their own thread, because a log handler may be slow, and callbacks that stop work must not
-        // wait for it.
-        serve("quorate-logs", records, waiting, attaches, |py, record: Record| record.write(py))?;
+        let write = move || write_logs(records, &waiting, attaches);
+        thread::Builder::new().name("quorate-logs".to_owned()).spawn(write)?;
 
         Ok(Self {
             runtime,
-            queue,
+            logs,
             ending: CancellationToken::new(),
             holds: Holds::default(),
             attaching: Mutex::new(attaching),
@@ -142,10 +131,10 @@ impl Service {
         })
     }
 
-    /// Waits until the threads that call Python are attached to the interpreter.
-    fn wait_for_threads(&self) {
+    /// Waits until the thread for logs is attached to the interpreter.
+    fn wait_for_log_thread(&self) {
         let attaching = self.attaching.lock().unwrap_or_else(PoisonError::into_inner);
-        // An error means that the threads are attached, or that the wait timed out on a busy machine.
+        // An error means that the thread is attached, or that the wait timed out on a busy machine.
         let _ = attaching.recv_timeout(FORK_PAUSE_TIMEOUT);
     }
 
@@ -189,47 +178,37 @@ impl Service {
     }
 }
 
-/// Spawns a native thread that calls Python for each event in turn. A thread made by Python could be a
+/// Passes each record to Python's `logging`. Runs in a native thread: a thread made by Python could be a
 /// greenlet, and would block all other greenlets.
 ///
 /// The thread attaches to the interpreter only once, because attaching during its shutdown could crash the
 /// process.
-fn serve<T: Send + 'static>(
-    name: &str,
-    mut inbox: Receiver<T>,
-    waiting: Arc<AtomicUsize>,
-    attaches: Sender<Infallible>,
-    handle: fn(Python<'_>, T) -> PyResult<()>,
-) -> io::Result<()> {
-    let serve = move || {
-        // Fails if the interpreter has ended.
-        Python::try_attach(|py| {
-            drop(attaches);
-            loop {
-                let event;
-                (event, inbox) = py.detach(|| (next(&inbox, &waiting), inbox));
-                let Some(event) = event else { break };
-                handle(py, event).unwrap_or_else(|error| error.write_unraisable(py, None));
-                waiting.fetch_sub(1, Ordering::SeqCst);
-            }
-        });
-    };
-    thread::Builder::new().name(name.to_owned()).spawn(serve).map(drop)
+fn write_logs(mut records: Receiver<Record>, waiting: &AtomicUsize, attaches: Sender<Infallible>) {
+    // Fails if the interpreter has ended.
+    Python::try_attach(|py| {
+        drop(attaches);
+        loop {
+            let record;
+            (record, records) = py.detach(|| (next_record(&records, waiting), records));
+            let Some(record) = record else { break };
+            record.write(py).unwrap_or_else(|error| error.write_unraisable(py, None));
+            waiting.fetch_sub(1, Ordering::SeqCst);
+        }
+    });
 }
 
-/// Waits for the next event. Discards events once the interpreter is shutting down.
-fn next<T>(inbox: &Receiver<T>, waiting: &AtomicUsize) -> Option<T> {
+/// Waits for the next record. Discards records once the interpreter is shutting down.
+fn next_record(records: &Receiver<Record>, waiting: &AtomicUsize) -> Option<Record> {
     loop {
-        let event = inbox.recv().ok()?;
+        let record = records.recv().ok()?;
         if !is_closed() {
-            return Some(event);
+            return Some(record);
         }
         waiting.fetch_sub(1, Ordering::SeqCst);
     }
 }
 
-/// Whether the interpreter is shutting down, so that callbacks are no longer delivered.
-#[pyfunction]
+/// Whether the interpreter is shutting down.
 pub fn is_closed() -> bool {
     IS_CLOSED.load(Ordering::SeqCst)
 }
@@ -253,7 +232,7 @@ pub fn before_fork(py: Python<'_>) {
         let _ = resume_signal.recv();
     });
     py.detach(move || {
-        service.wait_for_threads();
+        service.wait_for_log_thread();
         let _ = is_held.recv_timeout(FORK_PAUSE_TIMEOUT);
     });
     FORK_PAUSE.set(Some(resume));
@@ -308,7 +287,7 @@ pub fn close(py: Python<'_>) {
         return;
     };
     py.detach(|| {
-        service.wait_for_threads();
+        service.wait_for_log_thread();
         // A lease that is not released within the limit expires, and so does a candidate's note at the
         // voters.
         for (tasks, limit) in
@@ -317,9 +296,9 @@ pub fn close(py: Python<'_>) {
             tasks.close();
             let _ = service.within_runtime(|| service.runtime.block_on(timeout(limit, tasks.wait())));
         }
-        service.queue.drain();
+        service.logs.drain();
         IS_CLOSED.store(true, Ordering::SeqCst);
-        // Wait for calls that are still running, such as a slow log handler.
-        service.queue.drain();
+        // Wait for a slow log handler that is still running.
+        service.logs.drain();
     });
 }

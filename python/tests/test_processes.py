@@ -248,7 +248,7 @@ print(os.waitstatus_to_exitcode(os.wait()[1]))
     assert program.read_line() == "7"
 
 
-def test_callback_threads_stay_attached_to_interpreter(start: Callable[..., Program]) -> None:
+def test_log_thread_stays_attached_to_interpreter(start: Callable[..., Program]) -> None:
     # A thread that attached again during the shutdown could crash the process.
     program = start("""
 import logging
@@ -369,8 +369,8 @@ def lock():
     with voters.lock("at exit"):
         print("locked", flush=True)
 async def lock_later():
-    async with voters.lock("at exit"):
-        pass
+    async with voters.lock("at exit") as lease:
+        print(bool(lease))
 def end():
     election.stop()
     lock()
@@ -380,10 +380,7 @@ def end():
         thread.join()
         os._exit(0)
     os.wait()
-    try:
-        asyncio.run(lock_later())
-    except quorate.QuorateError as error:
-        print("without asyncio" in str(error))
+    asyncio.run(lock_later())
 # Registered before the import, so it runs after the package's own exit handler.
 atexit.register(end)
 import quorate

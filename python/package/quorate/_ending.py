@@ -30,7 +30,7 @@ def register_exit_handler() -> None:
 
 
 def _at_exit() -> None:
-    # A dummy thread was not started by Python. The native module's callback thread is one.
+    # A dummy thread was not started by Python. The native module's thread for logs is one.
     threads = [thread for thread in threading.enumerate() if type(thread).__name__ != "_DummyThread"]
     try:
         # The work has stopped by now, unless a daemon thread is still running.

@@ -1,7 +1,6 @@
 """Lets gevent and eventlet greenlets wait for the native module without blocking their thread.
 
-The native module calls back from its own thread, which must not switch greenlets, so it only wakes
-the hub. Neither package is imported here unless the program has imported it.
+Neither package is imported here unless the program has imported it.
 """
 
 from __future__ import annotations
@@ -9,7 +8,6 @@ from __future__ import annotations
 import contextlib
 import logging
 import os
-import posix
 import sys
 import threading
 from collections import deque
@@ -17,11 +15,15 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from ._inbox import Inbox
+
 if TYPE_CHECKING:
     from ._native import Pending
 
 #: The queue fills up only if the hub does not run. The oldest lines are then dropped.
 _LOG_QUEUE_CAPACITY = 1000
+#: The event of gevent's watchers for a readable descriptor.
+_GEVENT_READ = 1
 
 
 def cooperative_waiter() -> Callable[[Pending[Any]], None] | None:
@@ -31,9 +33,9 @@ def cooperative_waiter() -> Callable[[Pending[Any]], None] | None:
     if (hub := _hub_of_gevent()) is not None:
         if _logs.needs_hub():
             _logs.call_in_hub = partial(hub.loop.run_callback_threadsafe, sys.modules["gevent"].spawn)
-        return None if _is_running(hub) else partial(_wait_in_gevent, hub)
+        return None if _is_running(hub) else _GeventInbox.for_hub(hub).wait
     if (hub := _hub_of_eventlet()) is not None:
-        inbox = _CallbackQueue.for_hub(hub)
+        inbox = _EventletInbox.for_hub(hub)
         if _logs.needs_hub():
             _logs.call_in_hub = inbox.call
         return None if _is_running(hub.greenlet) else inbox.wait
@@ -84,69 +86,83 @@ def _wait_until_deadline(package: str, wait: Callable[[], object], pending: Pend
             return
 
 
-def _wait_in_gevent(hub: Any, pending: Pending[Any]) -> None:
-    waiter, watcher = sys.modules["gevent.hub"].Waiter(hub), hub.loop.async_()
-    watcher.start(waiter.switch, None)
-
-    def wake() -> None:
-        # The greenlet may just have been killed. The libuv loop then raises a plain Exception.
-        with contextlib.suppress(Exception):
-            watcher.send()
-
-    try:
-        pending.then(wake)
-        _wait_until_deadline("gevent", waiter.get, pending)
-    finally:
-        watcher.stop()
-        watcher.close()
+def _unpatched_thread_local() -> Any:
+    original = getattr(sys.modules.get("gevent.monkey"), "get_original", None)
+    return (threading.local if original is None else original("_thread", "_local"))()
 
 
-class _CallbackQueue:
-    """A thread-safe callback queue for an eventlet hub, which lacks one. One pipe serves all greenlets.
+class _GeventInbox(Inbox):
+    """The inbox of a gevent hub. One pipe serves all greenlets."""
 
-    It uses `posix`, because eventlet patches the functions of `os`.
-    """
+    # The thread owns the inbox, because gevent never frees the hub of a thread that has ended.
+    _current = _unpatched_thread_local()
 
     def __init__(self, hub: Any) -> None:
-        self._pid = os.getpid()
-        self._calls: deque[Callable[[], object]] = deque()
-        self._reader, self._writer = posix.pipe()
-        for end in self._reader, self._writer:
-            posix.set_blocking(end, False)
-        hub.mark_as_reopened(self._reader)
-        sys.modules["eventlet"].spawn_n(self._serve)
+        super().__init__()
+        self._hub, self._watcher = hub, hub.loop.io(self.fileno(), _GEVENT_READ)
 
-    @staticmethod
-    def for_hub(hub: Any) -> _CallbackQueue:
-        inbox: _CallbackQueue | None = getattr(hub, "quorate_inbox", None)
-        if inbox is None or inbox._pid != os.getpid():
-            hub.quorate_inbox = inbox = _CallbackQueue(hub)
+    @classmethod
+    def for_hub(cls, hub: Any) -> _GeventInbox:
+        inbox: _GeventInbox | None = getattr(cls._current, "inbox", None)
+        if inbox is None or inbox._hub is not hub or not inbox.is_usable():
+            cls._current.inbox = inbox = cls(hub)
+        return inbox
+
+    def wait(self, pending: Pending[Any]) -> None:
+        waiter = sys.modules["gevent.hub"].Waiter()
+        key = self.watch(pending, partial(waiter.switch, None))
+        try:
+            if not self._watcher.active:
+                self._watcher.start(self._on_readable)
+            _wait_until_deadline("gevent", waiter.get, pending)
+        finally:
+            self.forget(key)
+            # An active watcher keeps the hub running, so `gevent.wait()` would never return.
+            if not self._watched:
+                self._watcher.stop()
+
+    def _on_readable(self) -> None:
+        if not self.dispatch():
+            self._watcher.stop()
+
+
+class _EventletInbox(Inbox):
+    """The inbox of an eventlet hub. Also takes callbacks from other threads, which the hub cannot."""
+
+    def __init__(self, hub: Any) -> None:
+        super().__init__()
+        self._calls: deque[Callable[[], object]] = deque()
+        hub.mark_as_reopened(self.fileno())
+        sys.modules["eventlet"].spawn_n(self._serve, self.fileno())
+
+    @classmethod
+    def for_hub(cls, hub: Any) -> _EventletInbox:
+        inbox: _EventletInbox | None = getattr(hub, "quorate_inbox", None)
+        if inbox is None or not inbox.is_usable():
+            hub.quorate_inbox = inbox = cls(hub)
         return inbox
 
     def call(self, callback: Callable[[], object]) -> None:
         """Schedule `callback` in the hub. Any thread may call this."""
         self._calls.append(callback)
-        # A full pipe wakes the hub as well.
-        with contextlib.suppress(BlockingIOError):
-            posix.write(self._writer, b"!")
+        # No operation has this key.
+        self.wake(0)
 
     def wait(self, pending: Pending[Any]) -> None:
         ended = sys.modules["eventlet.event"].Event()
-        pending.then(partial(self.call, ended.send))
-        _wait_until_deadline("eventlet", ended.wait, pending)
+        key = self.watch(pending, ended.send)
+        try:
+            _wait_until_deadline("eventlet", ended.wait, pending)
+        finally:
+            self.forget(key)
 
-    def _serve(self) -> None:
+    def _serve(self, descriptor: int) -> None:
         eventlet = sys.modules["eventlet"]
-        while True:
-            eventlet.hubs.trampoline(self._reader, read=True)
-            # A forked child inherits this greenlet, and must not consume its parent's wake-ups.
-            if self._pid != os.getpid():
-                return
-            with contextlib.suppress(BlockingIOError):
-                posix.read(self._reader, 4096)
+        while self.dispatch():
             while self._calls:
                 # Each callback gets its own greenlet, because a log handler may block.
                 eventlet.spawn_n(self._calls.popleft())
+            eventlet.hubs.trampoline(descriptor, read=True)
 
 
 def _is_main_thread() -> bool:

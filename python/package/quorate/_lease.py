@@ -294,6 +294,7 @@ class AsyncLease(_AnyLease):
     """
 
     _task: asyncio.Task[object] | None = None
+    _watch: asyncio.TimerHandle | CompletionWatch
     _has_cancelled = False
     _prior_cancels = 0
 
@@ -378,17 +379,26 @@ class AsyncLease(_AnyLease):
         self._task = task = asyncio.current_task()
         if task is not None:
             self._prior_cancels = task.cancelling()
-        # The native module keeps the callback. A strong reference would keep the lease held if the event loop ended
-        # inside the block.
-        weak_self = weakref.ref(self)
-
-        def cancel_task() -> None:
-            if (lease := weak_self()) is not None:
-                lease._cancel()
-
-        self._watch = CompletionWatch(self._native.wait(), cancel_task)
-        self._watch.start()
+        if (delay := self._native.watch_delay()) is None:
+            self._start_watch()
+        else:
+            self._watch = asyncio.get_running_loop().call_later(delay, self._weakly(AsyncLease._watch_or_cancel))
         return self
+
+    def _weakly(self, method: Callable[[AsyncLease], None]) -> Callable[[], None]:
+        """Bind a callback for the event loop. A strong reference would keep the lease held if the loop ended early."""
+        weak_self = weakref.ref(self)
+        return lambda: None if (lease := weak_self()) is None else method(lease)
+
+    def _watch_or_cancel(self) -> None:
+        if self._native.may_work():
+            self._start_watch()
+        else:
+            self._cancel()
+
+    def _start_watch(self) -> None:
+        self._watch = watch = CompletionWatch(self._native.wait())
+        watch.start(self._weakly(AsyncLease._cancel))
 
     def _cancel(self) -> None:
         # The body may release the lease itself, and then continue.

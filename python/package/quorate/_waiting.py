@@ -12,6 +12,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
 from . import _green, _native
+from ._inbox import inbox_of
 from .errors import SettingError
 
 if TYPE_CHECKING:
@@ -60,7 +61,7 @@ def require_optional_strings(**settings: object) -> None:
 def block_on[T](pending: Pending[T]) -> T:
     """Block this thread or greenlet until the operation ends, and return its result."""
     try:
-        if (wait := _green.cooperative_waiter()) is not None and not _native.is_closed():
+        if (wait := _green.cooperative_waiter()) is not None:
             wait(pending)
             return pending.result()
         return pending.wait(threading.current_thread() is threading.main_thread())
@@ -71,11 +72,12 @@ def block_on[T](pending: Pending[T]) -> T:
 
 async def await_result[T](pending: Pending[T]) -> T:
     """Await the operation's result. Cancelling the task cancels the operation."""
-    ended = asyncio.Event()
-    watch = CompletionWatch(pending, ended.set)
+    watch = CompletionWatch(pending)
     try:
-        watch.start()
-        await ended.wait()
+        ended = asyncio.get_running_loop().create_future()
+        # The future is done if the task has just been cancelled.
+        watch.start(lambda: None if ended.done() else ended.set_result(None))
+        await ended
         return pending.result()
     finally:
         watch.cancel()
@@ -95,14 +97,17 @@ class CompletionWatch:
     A timer of that loop checks the operation's deadline, because the threads of the native module may be behind.
     """
 
-    def __init__(self, pending: Pending[Any], callback: Callable[[], object]) -> None:
-        self._pending = pending
-        self._callback: Callable[[], object] | None = callback
-        self._timer: asyncio.TimerHandle | None = None
+    _callback: Callable[[], object] | None = None
+    _timer: asyncio.TimerHandle | None = None
+    _key: int | None = None
 
-    def start(self) -> None:
-        self._loop = asyncio.get_running_loop()
-        self._pending.then(self._from_thread)
+    def __init__(self, pending: Pending[Any]) -> None:
+        self._pending = pending
+
+    def start(self, callback: Callable[[], object]) -> None:
+        self._callback, self._loop = callback, asyncio.get_running_loop()
+        self._inbox = inbox_of(self._loop)
+        self._key = self._inbox.watch(self._pending, self._call_back)
         # Use a timer even if the operation has ended, because the caller does not expect the callback yet.
         self._set_timer(self._pending.check_deadline())
 
@@ -110,6 +115,8 @@ class CompletionWatch:
         """Cancel the callback, and also the operation unless its result has been taken."""
         self._pending.cancel()
         self._disarm()
+        if self._key is not None:
+            self._inbox.forget(self._key)
 
     def _set_timer(self, seconds: float | None) -> None:
         self._timer = None if seconds is None else self._loop.call_later(seconds, self._check_deadline)
@@ -119,13 +126,6 @@ class CompletionWatch:
             self._call_back()
         else:
             self._set_timer(left)
-
-    def _from_thread(self) -> None:
-        try:
-            self._loop.call_soon_threadsafe(self._call_back)
-        except RuntimeError:
-            # The event loop is closed. Cancelling releases any lease that the operation has acquired.
-            self._pending.cancel()
 
     def _call_back(self) -> None:
         if (callback := self._callback) is not None:

@@ -9,13 +9,14 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .._waiting import LOGGER
 from ..errors import NotHeldError, QuorateError
 
 if TYPE_CHECKING:
-    from .._native import LeaderFields
+    from .._native import Inbox, LeaderFields
 
 
 #: What an attempt returns while its operation has to wait.
@@ -144,11 +145,11 @@ class Pending[T]:
         finally:
             self.cancel()
 
-    def then(self, callback: Callable[[], object]) -> None:
+    def then(self, inbox: Inbox, key: int) -> None:
         with self._state.change():
-            self._callback = callback
+            self._callback = partial(inbox.wake, key)
             if self._ended.is_set():
-                callback()
+                self._callback()
 
     def check_deadline(self) -> None:
         """Do nothing, because in-memory leases never lapse."""
@@ -292,6 +293,9 @@ class Lease:
 
     def wait(self, limit: int | None = None) -> Pending[str | None]:
         return Pending(self._state, lambda: (self.reason or NOT_YET) if self._is_unreleased else "released", limit)
+
+    def watch_delay(self) -> None:
+        """Have a block watch its lease at once, so that a test need not wait."""
 
     def release(self) -> Pending[None]:
         with self._state.change():
