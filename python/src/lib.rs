@@ -49,6 +49,8 @@ mod native {
     #[pymodule_export]
     use super::lease::Lease;
     #[pymodule_export]
+    use super::lock::LockSettings;
+    #[pymodule_export]
     use super::metrics::Metrics;
     #[pymodule_export]
     use super::pace::Pace;

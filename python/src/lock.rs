@@ -7,10 +7,11 @@ use quorate::{Lock, LockBuilder, LocksBuilder, NotAcquired, Voters};
 use quorate_runtime::admission::Caller;
 
 use crate::hold::MinHold;
-use crate::settings::item;
 use crate::voters::set_if_given;
 
-/// The settings of a lock, read from a Python dictionary. Durations are in milliseconds.
+/// The settings of a lock, which Python has validated. Durations are in milliseconds.
+#[pyclass(frozen, get_all, from_py_object, new = "from_fields")]
+#[derive(Clone)]
 pub struct LockSettings {
     wait: Option<u64>,
     pub only_if_free: bool,
@@ -21,24 +22,6 @@ pub struct LockSettings {
     ttl: u64,
     identity: Option<String>,
     key_prefix: String,
-}
-
-impl FromPyObject<'_, '_> for LockSettings {
-    type Error = PyErr;
-
-    fn extract(settings: Borrowed<'_, '_, PyAny>) -> PyResult<Self> {
-        Ok(Self {
-            wait: item(&settings, "wait")?,
-            only_if_free: item(&settings, "only_if_free")?,
-            hold_at_least: item(&settings, "hold_at_least")?,
-            hold_in_background: item(&settings, "hold_in_background")?,
-            hold_at_most: item(&settings, "hold_at_most")?,
-            limit: item(&settings, "limit")?,
-            ttl: item(&settings, "ttl")?,
-            identity: item(&settings, "identity")?,
-            key_prefix: item(&settings, "key_prefix")?,
-        })
-    }
 }
 
 /// The builder for one lock or for several locks, ready to be taken.

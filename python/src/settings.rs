@@ -78,7 +78,7 @@ impl Settings {
 /// Reads one setting from a dictionary.
 ///
 /// `derive(FromPyObject)` would cache the key by `intern!`, which can hang the child of a fork: see `block`.
-pub fn item<'py, T: FromPyObjectOwned<'py>>(settings: &Bound<'py, PyAny>, key: &str) -> PyResult<T> {
+fn item<'py, T: FromPyObjectOwned<'py>>(settings: &Bound<'py, PyAny>, key: &str) -> PyResult<T> {
     settings.get_item(key)?.extract::<T>().map_err(|error| {
         let error: PyErr = error.into();
         PyTypeError::new_err(format!("{key}: {}", error.value(settings.py())))

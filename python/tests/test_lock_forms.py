@@ -266,3 +266,11 @@ def test_hold_at_most_releases_lock_of_hung_work(voters: quorate.Voters, is_asyn
 def test_invalid_lock_settings_are_rejected(voters: quorate.Voters, settings: dict[str, Any], text: str) -> None:
     with pytest.raises(quorate.SettingError, match=text):
         voters.lock(**{"name": "settings", **settings}).acquire()
+
+
+def test_cached_settings_do_not_hide_a_wrong_type(voters: quorate.Voters) -> None:
+    voters.lock("cached", limit=1, ttl=1)
+    wrong: list[dict[str, Any]] = [{"limit": True}, {"limit": 1.0}, {"ttl": True}, {"ttl": [1]}]
+    for settings in wrong:
+        with pytest.raises(quorate.SettingError, match=f"^{next(iter(settings))} = "):
+            voters.lock("cached", **{"limit": 1, "ttl": 1, **settings})

@@ -41,7 +41,7 @@ class Inbox(_native.Inbox):
         self._watched.pop(key, None)
 
     def dispatch(self) -> bool:
-        """Call back for each operation that has ended. Return False in the child of a fork, which has to stop polling."""
+        """Call back for each operation that has ended. Return False in a forked child, which has to stop polling."""
         keys = self.take()
         for key in keys or ():
             self._call_back(key)

@@ -66,7 +66,7 @@ class Lock(_native.LockBlock):
         self._voters, self._scope, self._names, self._settings = voters, scope, names, settings
         # The `with` blocks, which the native module adds and removes, and the `async with` blocks.
         self._open_blocks, self._open_async_blocks = Blocks(), Blocks()
-        self._acquired = AcquiredLeases(settings["limit"])
+        self._acquired = AcquiredLeases(settings.limit)
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if lock:` would otherwise do the work without the lock."""
@@ -175,19 +175,19 @@ class Lock(_native.LockBlock):
     def _request(self) -> _deadlocks.LeaseRequest:
         if callable(self._names):
             raise SettingError("a lock with a callable name works as a decorator only: pass a fixed name")
-        return _deadlocks.LeaseRequest(self._scope, self._names, self._settings["limit"], self._settings["identity"])
+        return _deadlocks.LeaseRequest(self._scope, self._names, self._settings.limit, self._settings.identity)
 
     def _start_acquire(
         self, pace: _native.Pace | None = None, is_holder: bool = False
     ) -> _native.Pending[_native.Lease]:
-        if self._settings["hold_in_background"]:
+        if self._settings.hold_in_background:
             _ending.register_hold_finalizer()
         return self._voters.lock(self._request().names, self._settings, pace, is_holder)
 
     def _check_deadlock(self, blocks_thread: bool, entered: Blocks | None) -> _deadlocks.LeaseRequest:
         """Raise if waiting would deadlock. A single try cannot, so it is checked only if this object is entered."""
-        request, wait = self._request(), self._settings["wait"]
-        if entered or (wait != 0 and not self._settings["only_if_free"]):
+        request, wait = self._request(), self._settings.wait
+        if entered or (wait != 0 and not self._settings.only_if_free):
             _deadlocks.check_deadlock(request, blocks_event_loop=blocks_thread and wait is None)
         return request
 

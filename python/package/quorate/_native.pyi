@@ -1,5 +1,6 @@
 """Type stubs for the native module in python/src. Integer durations are in milliseconds."""
 
+from dataclasses import dataclass
 from os import PathLike
 from types import TracebackType
 from typing import ClassVar, Self, TypedDict
@@ -18,7 +19,8 @@ HolderFields = tuple[str | None, int | None, str, int]
 LeaderFields = tuple[str | None, str | None, int]
 EventFields = tuple[str, str, int | None, str | None, LeaderFields | None, int]
 
-class LockSettings(TypedDict):
+@dataclass(frozen=True)
+class LockSettings:
     wait: int | None
     only_if_free: bool
     hold_at_least: int

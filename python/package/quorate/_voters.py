@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
-from functools import partial
+from functools import lru_cache, partial
 from os import PathLike
 from typing import Any, Literal
 
@@ -180,7 +180,7 @@ class Voters:
         return self._lock(names if callable(names) else unique_names(normalize_names(names)), settings)
 
     def _lock(self, names: tuple[str, ...] | NameFunction, settings: _native.LockSettings) -> Lock:
-        return Lock(self._native, self._scope(settings["key_prefix"]), names, settings)
+        return Lock(self._native, self._scope(settings.key_prefix), names, settings)
 
     def _scope(self, key_prefix: str) -> Hashable:
         """Identify the namespace of lock names. It uses the URLs, because a program may create `Voters` per lock."""
@@ -281,7 +281,18 @@ class Voters:
         return partial(Voters, self._servers, former_voters=self._former, **self._settings), ()
 
 
-def _lock_settings(
+def _lock_settings(*arguments: Any) -> _native.LockSettings:
+    """Cache `_validate_lock_settings`, because a program creates many locks with the same few settings."""
+    try:
+        return _validate_lock_settings(*arguments)
+    except TypeError:
+        # An argument cannot be hashed. The validation says which one is wrong.
+        return _validate_lock_settings.__wrapped__(*arguments)
+
+
+# By type, because True and 1.0 equal 1, but are not a valid `limit`.
+@lru_cache(maxsize=256, typed=True)
+def _validate_lock_settings(
     wait: Duration | None,
     only_if_free: bool,
     hold_at_least: Duration,
@@ -298,17 +309,17 @@ def _lock_settings(
     minimum, maximum = milliseconds("hold_at_least", hold_at_least), optional_milliseconds("hold_at_most", hold_at_most)
     if maximum is not None and minimum > maximum:
         raise SettingError(f"hold_at_least = {hold_at_least!r} is above hold_at_most = {hold_at_most!r}: lower it")
-    return {
-        "wait": optional_milliseconds("wait", wait),
-        "only_if_free": bool(only_if_free),
-        "hold_at_least": minimum,
-        "hold_in_background": bool(hold_in_background),
-        "hold_at_most": maximum,
-        "limit": _int_in_range("limit", holders, _native.LOCK_LIMIT),
-        "ttl": milliseconds("ttl", ttl),
-        "identity": identity,
-        "key_prefix": key_prefix,
-    }
+    return _native.LockSettings(
+        wait=optional_milliseconds("wait", wait),
+        only_if_free=bool(only_if_free),
+        hold_at_least=minimum,
+        hold_in_background=bool(hold_in_background),
+        hold_at_most=maximum,
+        limit=_int_in_range("limit", holders, _native.LOCK_LIMIT),
+        ttl=milliseconds("ttl", ttl),
+        identity=identity,
+        key_prefix=key_prefix,
+    )
 
 
 def _settings(

@@ -29,8 +29,8 @@ class MemoryVoters:
             keys = [key for slots in slots_by_name if (key := self._free(slots)) is not None]
             lease: Lease = NOT_YET
             if len(keys) == len(names):
-                lease = Lease(self.state, keys, settings["ttl"], settings["identity"])
-                lease.hold(settings["hold_at_least"], settings["hold_in_background"], settings["hold_at_most"])
+                lease = Lease(self.state, keys, settings.ttl, settings.identity)
+                lease.hold(settings.hold_at_least, settings.hold_in_background, settings.hold_at_most)
             return lease
 
         def on_timeout() -> Lease:
@@ -40,7 +40,7 @@ class MemoryVoters:
                     raise TakenError(name, identity, term, limit=len(slots))
             return attempt()
 
-        return Pending(self.state, attempt, 0 if settings["only_if_free"] else settings["wait"], on_timeout)
+        return Pending(self.state, attempt, 0 if settings.only_if_free else settings.wait, on_timeout)
 
     def _free(self, slots: list[Key]) -> Key | None:
         return next((key for key in slots if key not in self.state.holders), None)
@@ -68,4 +68,4 @@ class MemoryVoters:
 
 
 def _slots(name: str, settings: LockSettings) -> list[Key]:
-    return [Key(settings["key_prefix"], name, slot) for slot in range(settings["limit"])]
+    return [Key(settings.key_prefix, name, slot) for slot in range(settings.limit)]
