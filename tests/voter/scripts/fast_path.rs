@@ -84,3 +84,22 @@ on_real_and_simulated! {
         assert_eq!(fixture.redis(&words), "lost\namnesia");
     }
 }
+
+on_real_and_simulated! {
+    // A command of renewals reads few fields. With `all`, a renewal removes a record whose lease key has expired.
+    async fn renewal_of_expired_lease_does_not_lower_versions(version) {
+        let fixture = VoterFixture::new(version);
+        let script = quorate_redis::operations_script().replacen("TRUST = 'none'", "TRUST = 'all'", 1);
+        let send_request = |kind: &str, own: &[&str]| {
+            let keys = ["quorate:memory", "quorate:{x}:record", "quorate:{x}:lease"];
+            let info = ["1 a", "a", "0", "a", kind, "x", ":rest:7", "", "", ""];
+            fixture.redis(&[&["EVAL", &script, "3"], &keys[..], &info, own].concat())
+        };
+        send_request("observe", &[&"1".repeat(32), "", ""]);
+        let ballot = format!("quorate:{}", "1".repeat(32));
+        let held = format!("3 0 5 10000 {ballot} who");
+        fixture.redis(&["HSET", "quorate:memory", ":removals", "100", ":rest:7", "100 1 5 10000 - ", "=x", &held]);
+        assert_eq!(send_request("confirm", &[&ballot, "5", "10000"]), "lost");
+        assert_eq!([":removals", ":rest:7"].map(|name| fixture.field(name)), ["101", "101 1 5 10000 - "]);
+    }
+}

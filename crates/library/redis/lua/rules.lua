@@ -23,7 +23,7 @@ local function answer(kind, old_key, lease_key, record_field, marks_field, group
     proposal, options = ...
   end
   local is_read_only = proposal == '' or kind == 'reserve'
-  fields.fetch(marks_field or '~' .. request.election, group, ':floor')
+  fields.fetch(marks_field or '~' .. request.election, group, ':floor', ':removals', ':idle', ':sighting')
   if kind == 'observe' and not is_read_only and (memory[':voter'] or voter.OUR_VOTER) ~= voter.OUR_VOTER
     and renaming.takes_name(proposal, options) then
     request.is_lost = false
