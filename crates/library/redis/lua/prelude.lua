@@ -36,12 +36,7 @@ else
   HISTORY = string.rep(string.sub(TRUST, 1, 1), 40)
 end
 
-local wanted = {':format', ':voters', ':voter', ':run', ':instance', ':highest', ':waited', ':told'}
-local requests, only_renews, pass_request = include('requests', wanted)
-if not only_renews then
-  local count = #wanted
-  wanted[count + 1], wanted[count + 2], wanted[count + 3], wanted[count + 4] = ':floor', ':removals', ':idle', ':sighting'
-end
+local wanted, requests, only_renews, pass_request = include('requests')
 
 -- The current fields of the memory. A field is false if absent, and nil if not read yet.
 local read = redis.call('HMGET', MEMORY, unpack(wanted))
@@ -82,7 +77,7 @@ local now
 local function time_us()
   if not now then
     local time = redis.call('TIME')
-    now = time[1] .. string.format('%06d', time[2])
+    now = time[1] .. string.rep('0', 6 - #time[2]) .. time[2]
   end
   return now
 end
@@ -108,7 +103,10 @@ end
 -- Another voter's name, and when its newest known memory began; or '' (docs/design/protocol.md, section 14). A sighting lasts
 -- ten minutes.
 local function shown_sighting()
-  local sighting, stored_us = string.match(memory[':sighting'] or '', '^(%S+ %d+) (%d+)$')
+  if not memory[':sighting'] then
+    return ''
+  end
+  local sighting, stored_us = string.match(memory[':sighting'], '^(%S+ %d+) (%d+)$')
   local age_us = sighting and time_us() - stored_us
   return sighting and age_us >= 0 and age_us < 600e6 and sighting or ''
 end

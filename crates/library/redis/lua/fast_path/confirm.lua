@@ -4,7 +4,7 @@ local memory, changed = voter.memory, voter.changed
 local call, find, sub = redis.call, string.find, string.sub
 
 local instance = memory[':instance']
-local told = tonumber(memory[':told']) or 0
+local told = (memory[':told'] or 0) + 0
 local mark_end = ',' .. voter.time_us() .. ',0 -'
 
 return function(_, lease_key, field, marks_field, _, seen_instance, seen_version, sent, ballot, term, ttl)
