@@ -5,7 +5,7 @@
 -- Returns what it has read; or nil and the script's response.
 local format_1 = include('format_1')
 local MEMORY, COUNTS_WRITES = KEYS[1], ARGV[1] == '1'
--- The caller's mode, as in prelude.lua.
+-- The caller's mode, as in dispatch.lua.
 local TRUST = 'none'
 
 local run
@@ -51,7 +51,7 @@ local memory = redis.call('HMGET', MEMORY, ':format', ':voters', ':voter', ':flo
   ':instance', ':run')
 local memory_stamp = stamp_of(memory)
 local instance, memory_run = memory[8], memory[9]
--- The layout of the keys, as in prelude.lua. It is not part of the format that the caller sees.
+-- The layout of the keys, as in dispatch.lua. It is not part of the format that the caller sees.
 local format, is_sharded = string.gsub(memory[1], '%-sharded$', '')
 if is_sharded > 0 and KEYS[3] and not string.find(KEYS[3], '}:(', 1, true) then
   return nil, {err = 'CROSSSLOT the memory has the keys of a sharded server'}

@@ -4,7 +4,7 @@
 -- each command that was refused: the command, 'ours' or 'beside', the error.
 local MEMORY, RECORD, LEASE, BESIDE = KEYS[1], KEYS[2], KEYS[3], KEYS[3] .. ':check'
 local CHANNEL = ARGV[1]
--- The caller's mode, as in prelude.lua.
+-- The caller's mode, as in dispatch.lua.
 local TRUST = 'none'
 local refused = {}
 

@@ -42,7 +42,7 @@ macro_rules! script {
 }
 
 pub(super) static OPERATIONS: LazyLock<Script> = script!(
-    "dispatch", includes "prelude", "requests",
+    "dispatch", includes "requests", "shared",
     "fast_path/observe", "fast_path/confirm", "fast_path/grant", "fast_path/release", "fast_path/join",
     "rules", "numbers", "fields", "binding", "records", "marks", "clearing", "sharding", "renaming", "format_1",
     "reservations", "operations"
