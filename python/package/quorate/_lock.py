@@ -66,7 +66,15 @@ class Lock(_native.LockBlock):
         self._voters, self._scope, self._names, self._settings = voters, scope, names, settings
         # The `with` blocks, which the native module adds and removes, and the `async with` blocks.
         self._open_blocks, self._open_async_blocks = Blocks(), Blocks()
-        self._acquired = AcquiredLeases(settings.limit)
+        self._fixed_request = (
+            None if callable(names) else _deadlocks.LeaseRequest(scope, names, settings.limit, settings.identity)
+        )
+
+    @property
+    def _acquired(self) -> AcquiredLeases:
+        """Created on first use, because a `with` block needs none. `setdefault` gives all threads the same object."""
+        acquired: AcquiredLeases | None = vars(self).get("_leases")
+        return acquired or vars(self).setdefault("_leases", AcquiredLeases(self._settings.limit))
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if lock:` would otherwise do the work without the lock."""
@@ -173,9 +181,9 @@ class Lock(_native.LockBlock):
         return [start_query(name, self._settings) for name in self._request().names]
 
     def _request(self) -> _deadlocks.LeaseRequest:
-        if callable(self._names):
+        if self._fixed_request is None:
             raise SettingError("a lock with a callable name works as a decorator only: pass a fixed name")
-        return _deadlocks.LeaseRequest(self._scope, self._names, self._settings.limit, self._settings.identity)
+        return self._fixed_request
 
     def _start_acquire(
         self, pace: _native.Pace | None = None, is_holder: bool = False
