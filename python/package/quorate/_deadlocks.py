@@ -19,8 +19,7 @@ import socket
 import sys
 import threading
 import weakref
-from collections.abc import Hashable, Iterator
-from contextlib import contextmanager
+from collections.abc import Hashable
 from types import CodeType, FrameType
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -168,18 +167,20 @@ def record_hold(lease: _AnyLease, request: LeaseRequest, entering: FrameType | N
     return all_uses
 
 
-@contextmanager
-def track_waiting_task(request: LeaseRequest) -> Iterator[None]:
-    """Record that a task of the running event loop waits for the names."""
-    loop, all_uses = id(asyncio.get_running_loop()), _uses(request)
-    for uses in all_uses:
-        uses.waiting[loop] = uses.waiting.get(loop, 0) + 1
-    try:
-        yield
-    finally:
-        for uses in all_uses:
-            if count := uses.waiting.pop(loop) - 1:
-                uses.waiting[loop] = count
+class WaitingTask:
+    """Records, during a `with` block, that a task of the running event loop waits for the names."""
+
+    def __init__(self, request: LeaseRequest) -> None:
+        self._loop, self._uses = id(asyncio.get_running_loop()), _uses(request)
+
+    def __enter__(self) -> None:
+        for uses in self._uses:
+            uses.waiting[self._loop] = uses.waiting.get(self._loop, 0) + 1
+
+    def __exit__(self, *_error: object) -> None:
+        for uses in self._uses:
+            if count := uses.waiting.pop(self._loop) - 1:
+                uses.waiting[self._loop] = count
 
 
 def check_deadlock(request: LeaseRequest, blocks_event_loop: bool) -> None:

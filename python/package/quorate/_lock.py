@@ -243,7 +243,7 @@ class Lock(_native.LockBlock):
 
     async def _obtain_async(self, entered: Blocks | None = None) -> AsyncLease:
         request, is_holder = self._check_deadlock(False, entered), _admission.is_holder()
-        with _deadlocks.track_waiting_task(request):
+        with _deadlocks.WaitingTask(request):
             while True:
                 pending = self._start_acquire(_admission.pace(), is_holder)
                 lease = AsyncLease(await await_result(pending), request, is_lock=True)

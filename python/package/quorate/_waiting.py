@@ -109,30 +109,24 @@ class CompletionWatch:
         self._inbox = inbox_of(self._loop)
         self._key = self._inbox.watch(self._pending, self._call_back)
         # Use a timer even if the operation has ended, because the caller does not expect the callback yet.
-        self._set_timer(self._pending.check_deadline())
+        if (left := self._pending.check_deadline()) is not None:
+            self._timer = self._loop.call_later(left, self._check_deadline)
 
     def cancel(self) -> None:
         """Cancel the callback, and also the operation unless its result has been taken."""
         self._pending.cancel()
-        self._disarm()
         if self._key is not None:
             self._inbox.forget(self._key)
-
-    def _set_timer(self, seconds: float | None) -> None:
-        self._timer = None if seconds is None else self._loop.call_later(seconds, self._check_deadline)
+        if self._timer is not None:
+            self._timer.cancel()
 
     def _check_deadline(self) -> None:
         if (left := self._pending.check_deadline()) == 0:
             self._call_back()
-        else:
-            self._set_timer(left)
+        elif left is not None:
+            self._timer = self._loop.call_later(left, self._check_deadline)
 
     def _call_back(self) -> None:
         if (callback := self._callback) is not None:
-            self._disarm()
+            self._callback = None
             callback()
-
-    def _disarm(self) -> None:
-        self._callback = None
-        if self._timer is not None:
-            self._timer.cancel()
