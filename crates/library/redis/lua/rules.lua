@@ -10,7 +10,6 @@ local records = include('records', voter, fields)
 local marking = include('marks', voter, numbers, fields)
 local clearing = include('clearing', voter, numbers, fields, records, marking)
 local sharding = include('sharding', voter, fields)
-local renaming = include('renaming', voter, numbers, fields, binding, clearing, sharding)
 local format_1 = include('format_1', voter, numbers, fields, binding, records)
 local reservations = include('reservations', voter)
 local operations = include('operations', voter, numbers, fields, binding, records, marking, clearing, reservations)
@@ -25,7 +24,7 @@ local function answer(kind, old_key, lease_key, record_field, marks_field, group
   local is_read_only = proposal == '' or kind == 'reserve'
   fields.fetch(marks_field or '~' .. request.election, group, ':floor', ':removals', ':idle', ':sighting')
   if kind == 'observe' and not is_read_only and (memory[':voter'] or voter.OUR_VOTER) ~= voter.OUR_VOTER
-    and renaming.takes_name(proposal, options) then
+    and include('renaming', voter, numbers, fields, binding, clearing, sharding).takes_name(proposal, options) then
     request.is_lost = false
   end
   local differs = binding.mismatch(request, sharding.format_of_memory(), voter.FORMAT, memory[':voters'], memory[':voter'])
