@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use quorate_fakes::deployment::Behavior;
 use quorate_proto::{EndReason, TrustServers, whole_ms};
+use quorate_runtime::HistoryEntry;
 use quorate_supervisor::gate::runner::NotElectedReason;
 
 use crate::addresses::Side;
@@ -42,6 +43,8 @@ pub struct History {
     pub samples: Vec<Sample>,
     /// What the metrics have shown of churn.
     pub scrapes: Vec<Scrape>,
+    /// The history of leaderships that the voters have at the end.
+    pub stored_entries: Vec<HistoryEntry>,
     /// The text of the last scrape, by the number of the host.
     pub last_metrics: BTreeMap<usize, String>,
     /// The restarts that have found a noted ballot.

@@ -1,6 +1,7 @@
 //! The rules that every run has to keep. Their limits are those of the manual: never widen one to make a run
 //! pass.
 
+mod causes;
 mod churn;
 mod commands;
 mod excuses;
@@ -69,6 +70,8 @@ pub enum Oracle {
     Rollout,
     /// The exported churn has each crash, loss and eviction, and no planned change.
     Churn,
+    /// The cause of a change of leader names a fault that did occur.
+    Cause,
     /// A move of an address stops no holder whose own address has not moved.
     Unmoved,
     /// After a move of an address, each leader has the largest term so far, unless two have led.
@@ -79,7 +82,7 @@ pub enum Oracle {
 
 impl Oracle {
     /// Each of them.
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 26] = [
         Self::OneHolder,
         Self::Validity,
         Self::Shown,
@@ -102,6 +105,7 @@ impl Oracle {
         Self::BrokenRevision,
         Self::Rollout,
         Self::Churn,
+        Self::Cause,
         Self::Unmoved,
         Self::LargestTerm,
         Self::OneServer,
@@ -147,6 +151,7 @@ impl Verdict {
         rollouts::releases(history, &mut verdict);
         rollouts::outcome(history, &mut verdict);
         churn::scrapes(history, &mut verdict);
+        causes::name_real_faults(history, &mut verdict);
         verdict
     }
 }

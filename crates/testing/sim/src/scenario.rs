@@ -194,7 +194,9 @@ impl Scenario {
         match oracle {
             Oracle::OneHolder | Oracle::Validity | Oracle::LeaseKept => true,
             Oracle::Failover | Oracle::Handover => workload != Workload::Cron,
-            Oracle::Churn => matches!(workload, Workload::Election | Workload::Set | Workload::Rollouts(_)),
+            Oracle::Churn | Oracle::Cause => {
+                matches!(workload, Workload::Election | Workload::Set | Workload::Rollouts(_))
+            }
             Oracle::Unmoved | Oracle::LargestTerm => self.has_move(),
             Oracle::OneServer => self.has_move() && !self.moves_one_of_several(),
             Oracle::CrashRelease => self.kills_containers,

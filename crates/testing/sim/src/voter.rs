@@ -5,6 +5,7 @@ mod resp;
 mod scripts;
 mod server;
 pub mod standalone;
+mod stored_history;
 
 use std::collections::BTreeSet;
 use std::io;
@@ -20,6 +21,7 @@ use self::keyspace::Keyspace;
 use self::resp::{Bytes, Reply};
 use self::scripts::Scripts;
 use self::server::{Client, Server, VERSION, lower_case};
+pub(crate) use self::stored_history::stored_history;
 use crate::faults::RestartData;
 use crate::time::{self, UNIX_TIME_AT_START};
 

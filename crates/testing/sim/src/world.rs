@@ -76,6 +76,7 @@ impl World {
             world.history().end_abandoned_grants();
             History {
                 ended: time::now(),
+                stored_entries: voter::stored_history(world.voters.iter().chain(&world.spares)),
                 traffic_hash: world.network.traffic_hash(),
                 round_trip: world.network.round_trip(),
                 ..world.history().clone()

@@ -39,6 +39,10 @@ pub enum Excuse {
     NoSurge,
     /// A process has held voters without beginning its work, so others may take it for a leader.
     IdleHolder,
+    /// The leader was killed, and nobody has recorded a cause.
+    UnknownCrash,
+    /// The history has no cause, although the leader was not killed.
+    UnknownCause,
     /// An address has moved, and processes may still use both servers, or wait for the new one.
     MovedAddress,
     /// The two holders use different servers of a voter, which [`Oracle::OneServer`] judges.

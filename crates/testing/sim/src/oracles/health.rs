@@ -248,7 +248,7 @@ fn is_stall(fault: Fault) -> bool {
     matches!(fault, Fault::Stall(_) | Fault::ClientsCutOff(_))
 }
 
-fn affects_voter(fault: Fault, voter: usize) -> bool {
+pub(super) fn affects_voter(fault: Fault, voter: usize) -> bool {
     match fault {
         Fault::Link(links, _) | Fault::AddressMove(links) => links.voter.is_none_or(|hit| hit == voter),
         Fault::VoterRestart(hit, _)

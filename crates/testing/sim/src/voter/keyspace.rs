@@ -44,6 +44,16 @@ impl Keyspace {
         hash.get(field)
     }
 
+    /// The texts of the keys with this prefix, and of the fields of such hashes.
+    pub(super) fn texts_below(&self, prefix: &[u8]) -> Vec<&Bytes> {
+        let entries = self.entries.iter().filter(|(key, _)| key.starts_with(prefix));
+        let texts = entries.flat_map(|(_, entry)| match &entry.value {
+            Value::Text(text) => vec![text],
+            Value::Hash(hash) => hash.values().collect(),
+        });
+        texts.collect()
+    }
+
     /// The text of a key that expires, and the ms that it had left at the last command.
     pub(super) fn expiring_text(&self, key: &[u8]) -> Option<(&Bytes, i64)> {
         let Entry { value: Value::Text(text), expires_ms } = self.entries.get(key)? else { return None };

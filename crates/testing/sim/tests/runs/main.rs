@@ -7,6 +7,7 @@ mod blocked_log;
 mod bystanders;
 mod campaign_api;
 mod cancelled;
+mod causes;
 mod churn;
 mod clock_stalls;
 mod crash_release;
