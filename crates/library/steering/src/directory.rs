@@ -77,7 +77,7 @@ impl ElectionEntry {
     /// Makes the history show `term` as lapsed, although the lease will be released: the program that held it
     /// has fallen silent. The leadership ends at `last_keep`, or else with the release.
     pub fn record_silent_client(&self, term: Term, last_keep: Option<Moment>) {
-        self.steering.set_cause(term, Ending::Lapsed, None);
+        self.steering.set_handover(term, Ending::Lapsed, None);
         self.steering.record_cause(term, Cause::ClientSilent, last_keep);
     }
 

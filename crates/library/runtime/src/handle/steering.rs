@@ -70,11 +70,11 @@ impl SteeringHandle {
     }
 
     /// Records why `term` is handed over, and who requested the handover.
-    pub fn set_cause(&self, term: Term, cause: Ending, by: Option<String>) {
+    pub fn set_handover(&self, term: Term, ending: Ending, by: Option<String>) {
         self.shared.update(|view| {
-            // During a shutdown, the shutdown remains the reported cause.
+            // During a shutdown, the shutdown remains the reported ending.
             if !view.is_ending {
-                view.steering.cause = Some((term, cause, by));
+                view.steering.handover = Some((term, ending, by));
             }
         });
     }

@@ -36,7 +36,7 @@ pub struct SteeringState {
     /// The last leadership that has ended.
     pub(crate) ended: Option<EndedTerm>,
     /// The term that is being handed over, the reason, and who requested the handover.
-    pub(crate) cause: Option<(Term, Ending, Option<String>)>,
+    pub(crate) handover: Option<(Term, Ending, Option<String>)>,
     /// What would have caused the end of the latest term. Boxed, because most terms have nothing to note.
     pub(crate) noted_cause: Option<Box<NotedCause>>,
 }
@@ -105,7 +105,7 @@ impl SteeringState {
     /// rebalancing of a set.
     #[must_use]
     pub fn is_handed_over(&self, term: Term) -> bool {
-        self.cause.as_ref().is_some_and(|(of, ..)| *of == term)
+        self.handover.as_ref().is_some_and(|(of, ..)| *of == term)
     }
 
     /// How the lease came free before `term`. Only the latest term is remembered.
@@ -144,7 +144,7 @@ impl SteeringState {
     /// resigns when its lease runs out, which would otherwise look like a handover.
     pub(crate) fn record_lapse(&mut self, claim: &Claim, now: Moment) {
         if claim.stop_decision(now) == StopDecision::RanOut {
-            self.cause = Some((claim.term, Ending::Lapsed, None));
+            self.handover = Some((claim.term, Ending::Lapsed, None));
         }
     }
 }

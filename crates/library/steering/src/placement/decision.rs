@@ -196,7 +196,7 @@ impl Decision<'_> {
 
         entry.last_handover = Some(Handover { term, began: now });
         self.handovers_under_way += 1;
-        entry.handle.set_cause(term, reason.ending(), by.clone());
+        entry.handle.set_handover(term, reason.ending(), by.clone());
         entry.control.hand_over(term);
         self.log.handover(election, term, reason, by);
     }
