@@ -88,6 +88,7 @@ fn hung_status_file_expires_lease_and_candidate_recovers() {
         recover(&fixture, "status.one");
         eventually("it leads again", || count(&one.log(), "elected") > 1);
         assert_eq!((one.code("/livez"), count(&one.log(), "no longer stuck")), (200, 1));
+        eventually("the history says why", || one.status()["history"][0]["cause"]["kind"] == "stuck");
     }
 }
 
@@ -161,6 +162,7 @@ fn status_names_status_file_as_cause_of_resignation() {
     assert_eq!(one.code("/livez"), 200);
     one.resign(&["--for", "1h"]);
     eventually("a request is shown as such", || is_unable("it was asked to resign"));
+    eventually("the history says why", || one.status()["history"][0]["cause"]["kind"] == "statusFile");
 }
 
 #[test]

@@ -117,6 +117,9 @@ fn stall_is_told_from_silent_voters_and_counts_as_loop_delay() {
 fn failed_work_says_how_it_failed() {
     let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let refused = format!("--health-http=http://{closed}/");
+    let other_voters = Voters::new(3);
+    let server = Launch::new("server", other_voters.urls(), LONG_TTL).start();
+    let not_found = format!("--health-http=http://{}/nothing", server.address);
     let checked = |check| vec![check, "--health-interval=100ms", "--health-start-period=0"];
     let promoted = |hook| vec![hook, "--demote=true", "--promote-timeout=2s"];
     let sleep = "exec sleep 600";
@@ -124,6 +127,7 @@ fn failed_work_says_how_it_failed() {
         (vec![], "kill -KILL $$", "the command failed (exit code 137, as after SIGKILL)"),
         (checked("--health-cmd=echo secret; exit 7"), sleep, "the health check failed with exit code 7"),
         (checked(refused.as_str()), sleep, "the health check failed, because its connection was refused"),
+        (checked(not_found.as_str()), sleep, "the health check failed with HTTP status 404"),
         (promoted("--promote=echo secret; exit 3"), sleep, "the --promote hook failed with exit code 3"),
         (promoted("--promote=sleep 600"), sleep, "the --promote hook timed out"),
         (vec!["--hold-at-most=1s"], sleep, "the command ran for longer than --hold-at-most allows"),
