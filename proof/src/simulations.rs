@@ -112,9 +112,11 @@ impl Simulations {
 /// crashed holder before it is cleared up.
 fn is_expected(what: Reached, voters: usize) -> bool {
     match what {
-        Reached::LateActAccepted | Reached::LongerTtlForgotten | Reached::Queued | Reached::TurnGiven => {
-            false
-        }
+        Reached::LateActAccepted
+        | Reached::LongerTtlForgotten
+        | Reached::Queued
+        | Reached::QueuedAfterRefusal
+        | Reached::TurnGiven => false,
         Reached::ClearedUp
         | Reached::Raise
         | Reached::Reseed

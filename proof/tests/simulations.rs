@@ -71,6 +71,7 @@ fn invariants_hold_with_inconsistent_balancer_views() {
 fn invariants_hold_for_any_waiter_order() {
     let met = without_violations(|scenario| Scenario { has_random_queueing: true, ..scenario });
     assert!(met.count(Reached::Queued).min(met.count(Reached::TurnGiven)) > 10 * VARIANT_SEEDS);
+    assert!(met.count(Reached::QueuedAfterRefusal) > 0);
 }
 
 #[test]

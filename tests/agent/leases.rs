@@ -11,6 +11,7 @@ mod locks;
 mod min_hold;
 mod operators;
 mod requests;
+mod short_holds;
 mod socket;
 
 use std::ops::Deref;

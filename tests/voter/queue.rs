@@ -10,7 +10,9 @@ use quorate_testkit::{TEST_TIMEOUT, VoterFixture};
 const KEY: &str = "quorate:{orders}:queue";
 
 fn tickets<const N: usize>(fixture: &VoterFixture) -> [Ticket; N] {
-    std::array::from_fn(|number| fixture.voter.ticket(&fixture.scope, 7, number.try_into().unwrap()))
+    std::array::from_fn(|number| {
+        fixture.voter.ticket(&fixture.scope, 7, number.try_into().unwrap(), Duration::ZERO)
+    })
 }
 
 async fn visit(ticket: &Ticket, visit: QueueOperation) -> QueuePosition {
@@ -83,6 +85,20 @@ on_real_and_simulated! {
         assert!(place.ahead == 2 && is_called(a).await, "it may have missed its call");
         tokio::time::sleep(place.check_in.unwrap() + Duration::from_millis(10)).await;
         assert!(visit(c, QueueOperation::Wait).await.ahead == 1 && is_called(b).await);
+    }
+}
+
+on_real_and_simulated! {
+    async fn distant_first_waiter_has_longer_grace_period(version) {
+        let fixture = VoterFixture::joined(version).await;
+        let [second] = &tickets(&fixture);
+        for (round_trip_ms, grace_ms) in [(2, 100), (30, 150), (150, 550), (5000, 850)] {
+            let first = fixture.voter.ticket(&fixture.scope, 7, u32::MAX, Duration::from_millis(round_trip_ms));
+            visit(&first, QueueOperation::Wait).await;
+            let place = visit(second, QueueOperation::Wait).await;
+            assert_eq!(place, QueuePosition { ahead: 1, check_in: Some(Duration::from_millis(grace_ms + 1)) });
+            fixture.redis(&["DEL", KEY]);
+        }
     }
 }
 

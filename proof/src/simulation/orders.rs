@@ -5,6 +5,7 @@
 use quorate_proto::Event;
 
 use super::{Scenario, Simulation, SimulationEvent, Trace};
+use crate::client::Client;
 use crate::coverage::Reached;
 use crate::rng::Rng;
 
@@ -48,6 +49,9 @@ impl Simulation {
             self.event_queue.add(turn_ns, turn);
         }
         self.coverage.note(Reached::Queued);
+        if self.hosts[host].client.as_ref().is_some_and(Client::should_queue) {
+            self.coverage.note(Reached::QueuedAfterRefusal);
+        }
         self.note(Trace::Changes, || format!("c{host} is queued"));
         self.send_event(host, Event::Queued);
     }

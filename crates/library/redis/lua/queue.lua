@@ -9,8 +9,9 @@
 local QUEUE, LEASE = KEYS[1], KEYS[2]
 local ACTION, TICKET, CHANNELS = ARGV[1], ' ' .. ARGV[2], ARGV[3]
 local WIDTH, MAX_WAITERS = #TICKET, 2000
--- How long the first may leave a free lease untaken, and how long a queue lasts that nobody visits.
-local GRACE_MS, LASTS_MS = 100, 10000
+-- How long the first may leave a free lease untaken, how much longer for each step in its ticket, and how long a queue lasts
+-- that nobody visits.
+local GRACE_MS, GRACE_STEP_MS, LASTS_MS = 100, 50, 10000
 
 local since, tickets = string.match(redis.call('GET', QUEUE) or '', '^(%d+)(.*)$')
 if not since or #tickets % WIDTH ~= 0 then
@@ -24,6 +25,11 @@ end
 
 local function second()
   return string.sub(tickets, WIDTH + 1, 2 * WIDTH)
+end
+
+-- A distant waiter needs longer to take the lease. The digit after the process in its ticket says how much.
+local function grace_of_first()
+  return GRACE_MS + GRACE_STEP_MS * (tonumber(string.sub(tickets, 18, 18), 16) or 0)
 end
 
 -- Returns how many listen: nobody if the ticket's process has ended.
@@ -58,7 +64,7 @@ local function check_on_first(has_waited)
   end
   local time = redis.call('TIME')
   local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
-  if since > 0 and math.abs(now - since) < GRACE_MS then
+  if since > 0 and math.abs(now - since) < grace_of_first() then
     return 0
   end
   if since > 0 then
@@ -66,7 +72,7 @@ local function check_on_first(has_waited)
   end
   call_first()
   since = first() == TICKET and 0 or now
-  return GRACE_MS + 1
+  return grace_of_first() + 1
 end
 
 local at, check_in = string.find(tickets, TICKET, 1, true), 0

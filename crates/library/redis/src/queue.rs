@@ -13,6 +13,12 @@ use tokio::sync::Notify;
 use super::error::{VoterError, VoterErrorKind};
 use super::{Scope, Voter, lock};
 
+/// The first waiter may need so many round trips to take a free lease: for the queue's response, a
+/// subscription, a poll and the grant, of which the first and the last count half.
+const ROUND_TRIPS_PER_TURN: u32 = 3;
+/// A ticket lengthens its waiter's grace period in steps of this size, as `queue.lua` reads them.
+const GRACE_STEP: Duration = Duration::from_millis(50);
+
 /// An operation of a waiter on a lock's queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum QueueOperation {
@@ -43,8 +49,8 @@ pub struct QueuePosition {
 pub struct Ticket {
     voter: Voter,
     scope: Scope,
-    /// The ticket's ID: 16 hexadecimal digits that identify the process, and 8 that identify the ticket
-    /// within the process.
+    /// The ticket's ID: 16 hexadecimal digits that identify the process, one for the steps of its grace
+    /// period, and 7 that identify the ticket within the process.
     text: String,
     notifiers: Arc<TurnNotifiers>,
 }
@@ -61,8 +67,9 @@ struct TurnNotifiers {
 pub(super) struct Tickets(Mutex<HashMap<String, Arc<TurnNotifiers>>>);
 
 impl Ticket {
-    pub(super) fn new(voter: &Voter, scope: &Scope, process: u64, number: u32) -> Self {
-        let text = format!("{process:016x}{number:08x}");
+    pub(super) fn new(voter: &Voter, scope: &Scope, process: u64, number: u32, round_trip: Duration) -> Self {
+        let grace_steps = ((round_trip * ROUND_TRIPS_PER_TURN).as_millis() / GRACE_STEP.as_millis()).min(0xf);
+        let text = format!("{process:016x}{grace_steps:x}{:07x}", number & 0xfff_ffff);
         let notifiers = Arc::default();
         lock(&voter.root.tickets.0).insert(text.clone(), Arc::clone(&notifiers));
         Self { voter: voter.clone(), scope: scope.clone(), text, notifiers }

@@ -366,10 +366,10 @@ impl Voter {
     }
 
     /// Creates a ticket for a lock's queue, without joining the queue yet. `process` is random, and the same
-    /// for all tickets that share the connection.
+    /// for all tickets that share the connection. A longer `round_trip` gives the waiter more time for its turn.
     #[must_use]
-    pub fn ticket(&self, scope: &Scope, process: u64, number: u32) -> Ticket {
-        Ticket::new(self, scope, process, number)
+    pub fn ticket(&self, scope: &Scope, process: u64, number: u32, round_trip: Duration) -> Ticket {
+        Ticket::new(self, scope, process, number, round_trip)
     }
 
     /// The ID that this voter's data had when this process last copied the other voters' notes (auxiliary

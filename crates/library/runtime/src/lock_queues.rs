@@ -2,17 +2,18 @@
 //! request the lease.
 //!
 //! The queue never decides who holds the lease, so safety does not depend on this module. If no queue works,
-//! every waiter gets the turn, and the waiters race. A turn is never revoked.
+//! every waiter gets the turn, and the waiters race. A turn lasts until the waiter loses an attempt to a rival.
 
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use quorate_host::{clock, random, task};
 use quorate_proto::{Event, Moment, Term};
 use quorate_redis::{QueueOperation, QueuePosition, Ticket, VoterError};
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::ScopedVoter;
@@ -89,8 +90,8 @@ enum ReportedQueuePosition {
 pub(crate) struct LockQueueClient {
     queues: Arc<LockQueues>,
     releases: ReleaseListener,
-    /// Keeps the [`Waiter`] task running. Dropping the guard leaves the queue.
-    waiter: Option<DropGuard>,
+    /// Dropping the handle leaves the queue.
+    waiter: Option<WaiterHandle>,
     /// Updates from the [`Waiter`] task. `Some` only while the candidate waits for its turn.
     update: Option<watch::Receiver<ReportedQueuePosition>>,
     /// Cancelling this token gives the candidate its turn, regardless of its position in the queue.
@@ -100,6 +101,19 @@ pub(crate) struct LockQueueClient {
     /// Whether another candidate is known to hold the lease. Shared with the [`Waiter`] task.
     is_held: Arc<AtomicBool>,
     pub(crate) has_queued_behind_others: bool,
+}
+
+/// Keeps the [`Waiter`] task running.
+struct WaiterHandle {
+    /// Asks for another turn. Closed if no queue works.
+    turn_requests: mpsc::UnboundedSender<TurnRequest>,
+    _left_queue: DropGuard,
+}
+
+/// One wait of the candidate for its turn.
+struct TurnRequest {
+    update: watch::Sender<ReportedQueuePosition>,
+    stop_waiting: CancellationToken,
 }
 
 impl LockQueueClient {
@@ -124,6 +138,17 @@ impl LockQueueClient {
     /// Enters the queue to wait for the holder, unless already queued. Returns the event for the core.
     pub(crate) fn wait(&mut self) -> Option<Event> {
         self.waiter.is_none().then(|| self.enter(QueueOperation::WaitForHolder))
+    }
+
+    /// Waits for a turn after a rival has made an attempt fail. The candidate keeps its place if it has one, and
+    /// enters the queue again if it was skipped. Returns the event for the core, or `None` if no queue works, so
+    /// that the candidate has to back off.
+    pub(crate) fn wait_after_refusal(&mut self) -> Option<Event> {
+        let Some(waiter) = &self.waiter else { return Some(self.enter(QueueOperation::Wait)) };
+        let turn_requests = Some(waiter.turn_requests.clone()).filter(|sender| !sender.is_closed())?;
+        // If the task has just ended, it drops the request, which gives the candidate its turn.
+        let _ = turn_requests.send(self.request_turn());
+        Some(Event::Queued)
     }
 
     /// Records the latest `term` while polls show a free lease, or `None` while the lease is held. The
@@ -176,18 +201,26 @@ impl LockQueueClient {
 
     fn enter(&mut self, visit: QueueOperation) -> Event {
         let left_queue = CancellationToken::new();
-        let (update, receiver) = watch::channel(ReportedQueuePosition::Nothing);
-        let queues = Arc::clone(&self.queues);
-        let releases = self.releases.clone();
-        (self.stop_waiting, self.free_since) = (left_queue.child_token(), None);
-        let stop_waiting = self.stop_waiting.clone();
-        let is_held = Arc::clone(&self.is_held);
-        task::spawn(
-            Waiter { queues, releases, update, is_held, stop_waiting, left_queue: left_queue.clone() }
-                .run(visit),
-        );
-        (self.waiter, self.update) = (Some(left_queue.drop_guard()), Some(receiver));
+        let (turn_requests, later_requests) = mpsc::unbounded_channel();
+        let waiter = Waiter {
+            queues: Arc::clone(&self.queues),
+            releases: self.releases.clone(),
+            request: self.request_turn(),
+            later_requests,
+            is_held: Arc::clone(&self.is_held),
+            left_queue: left_queue.clone(),
+        };
+        task::spawn(waiter.run(visit));
+        self.waiter = Some(WaiterHandle { turn_requests, _left_queue: left_queue.drop_guard() });
         Event::Queued
+    }
+
+    fn request_turn(&mut self) -> TurnRequest {
+        let (update, receiver) = watch::channel(ReportedQueuePosition::Nothing);
+        self.update = Some(receiver);
+        self.stop_waiting = CancellationToken::new();
+        self.free_since = None;
+        TurnRequest { update, stop_waiting: self.stop_waiting.clone() }
     }
 }
 
@@ -195,30 +228,45 @@ impl LockQueueClient {
 struct Waiter {
     queues: Arc<LockQueues>,
     releases: ReleaseListener,
-    update: watch::Sender<ReportedQueuePosition>,
+    /// The candidate's latest request.
+    request: TurnRequest,
+    later_requests: mpsc::UnboundedReceiver<TurnRequest>,
     is_held: Arc<AtomicBool>,
-    /// Ends the wait for the turn. A child token of `left_queue`.
-    stop_waiting: CancellationToken,
     left_queue: CancellationToken,
 }
 
+/// Why a [`Waiter`] stops using one voter's queue.
+enum QueueExit {
+    /// The candidate needs no queue any more.
+    Done,
+    /// The candidate has lost to a rival, which probably uses the queue of another voter. That voter was silent
+    /// when the candidate began to wait.
+    WrongVoter,
+}
+
 impl Waiter {
-    async fn run(self, first_visit: QueueOperation) {
-        let voters = self.releases.scoped();
+    async fn run(mut self, mut first_visit: QueueOperation) {
         let timeout = self.timeout();
-        for index in self.queues.voters_in_order(voters) {
-            let ScopedVoter { voter, scope } = &voters[index];
-            let ticket = voter.ticket(
-                scope,
-                self.queues.process,
-                self.queues.ticket_counter.fetch_add(1, Ordering::Relaxed),
-            );
-            let Err(error) = self.queue(&ticket, first_visit, timeout).await else { return };
-            tracing::debug!(target: LOG_TARGET, parent: &self.span(), voter = voter.name(), %error,
-                "cannot use the queue of a voter");
-            self.queues.record_failure(index);
-            // A slow voter may still have queued the ticket, so remove it. If the removal fails too, the next
-            // waiter skips the ticket.
+        let mut untried = self.voters_in_order().into_iter();
+        while let Some(index) = untried.next() {
+            let ScopedVoter { voter, scope } = &self.releases.scoped()[index];
+            let number = self.queues.ticket_counter.fetch_add(1, Ordering::Relaxed);
+            let ticket = voter.ticket(scope, self.queues.process, number, self.round_trip());
+            match self.queue(index, &ticket, first_visit, timeout).await {
+                Ok(QueueExit::Done) => return,
+                Ok(QueueExit::WrongVoter) => {
+                    untried = self.voters_in_order().into_iter();
+                    first_visit = QueueOperation::Wait;
+                }
+                Err(error) => {
+                    let voter = self.releases.scoped()[index].voter.name();
+                    tracing::debug!(target: LOG_TARGET, parent: &self.span(), voter, %error,
+                        "cannot use the queue of a voter");
+                    self.queues.record_failure(index);
+                }
+            }
+            // Even a voter that was too slow may have queued the ticket, so remove it. If the removal fails, the
+            // next waiter skips the ticket.
             task::spawn(async move { ticket.visit(QueueOperation::Leave, timeout).await });
             if self.left_queue.is_cancelled() {
                 return;
@@ -227,14 +275,48 @@ impl Waiter {
         self.give_turn().await;
     }
 
-    /// Waits for the turn in one voter's queue, and stays queued until the candidate leaves. An error means
-    /// that the candidate has not been given its turn yet.
+    /// Waits for turns in the queue of `voter`, and stays queued until the candidate leaves. An error means that
+    /// the candidate still waits for its turn.
     async fn queue(
+        &mut self,
+        voter: usize,
+        ticket: &Ticket,
+        mut visit: QueueOperation,
+        timeout: Duration,
+    ) -> Result<QueueExit, VoterError> {
+        loop {
+            if !self.wait_for_turn(ticket, visit, timeout).await? {
+                self.report(ReportedQueuePosition::NoQueue);
+                return Ok(QueueExit::Done);
+            }
+            self.give_turn().await;
+
+            let Some(request) = self.stay(ticket, timeout).await else { break };
+            self.request = request;
+            if self.voters_in_order().first().is_some_and(|&first| first != voter) {
+                return Ok(QueueExit::WrongVoter);
+            }
+            visit = QueueOperation::Wait;
+            // Discard a reminder of the turn that has ended: the ticket may have been skipped since.
+            let _ = ticket.became_first().now_or_never();
+        }
+
+        // Ignore a failure: the next waiter then skips this ticket.
+        let _ = ticket.visit(QueueOperation::Leave, timeout).await;
+        Ok(QueueExit::Done)
+    }
+
+    fn voters_in_order(&self) -> Vec<usize> {
+        self.queues.voters_in_order(self.releases.scoped())
+    }
+
+    /// Returns `false` if a [`QueueOperation::Peek`] finds nothing to wait for.
+    async fn wait_for_turn(
         &self,
         ticket: &Ticket,
         first_visit: QueueOperation,
         timeout: Duration,
-    ) -> Result<(), VoterError> {
+    ) -> Result<bool, VoterError> {
         let mut visited = ticket.visit(first_visit, timeout).await?;
 
         let mut logged_ahead = 0;
@@ -251,20 +333,19 @@ impl Waiter {
             visited = ticket.visit(visit, timeout).await?;
         }
 
-        if visited.is_none() {
-            self.report(ReportedQueuePosition::NoQueue);
-            return Ok(());
-        }
+        Ok(visited.is_some())
+    }
 
-        self.give_turn().await;
-        while tokio::time::timeout(MAX_VISIT_INTERVAL, self.left_queue.cancelled()).await.is_err() {
+    /// Keeps the queue from expiring during the candidate's turn. Returns the candidate's request for another
+    /// turn, or `None` once the candidate leaves.
+    async fn stay(&mut self, ticket: &Ticket, timeout: Duration) -> Option<TurnRequest> {
+        loop {
+            if let Ok(request) = tokio::time::timeout(MAX_VISIT_INTERVAL, self.later_requests.recv()).await {
+                return request;
+            }
             // Ignore a failure: at worst the queue expires, and later waiters start a new queue.
             let _ = ticket.visit(QueueOperation::Stay, timeout).await;
         }
-
-        // Ignore a failure: the next waiter then skips this ticket.
-        let _ = ticket.visit(QueueOperation::Leave, timeout).await;
-        Ok(())
     }
 
     /// Waits until the queue has to be checked again. Returns `false` if the turn has come or is no longer
@@ -291,7 +372,8 @@ impl Waiter {
             }
             tokio::select! {
                 biased;
-                () = self.stop_waiting.cancelled() => return false,
+                () = self.left_queue.cancelled() => return false,
+                () = self.request.stop_waiting.cancelled() => return false,
                 () = ticket.became_first() => return false,
                 () = ticket.became_second() => is_second = true,
                 () = &mut check => return true,
@@ -300,10 +382,15 @@ impl Waiter {
     }
 
     fn timeout(&self) -> Duration {
+        QUEUE_TIMEOUT + 4 * self.round_trip()
+    }
+
+    /// The round trip to the most distant voter.
+    fn round_trip(&self) -> Duration {
         let voters = self.releases.scoped();
         let round_trips =
             voters.iter().filter_map(|ScopedVoter { voter, scope }| Some(voter.known(scope)?.round_trip));
-        QUEUE_TIMEOUT + 4 * round_trips.max().unwrap_or_default()
+        round_trips.max().unwrap_or_default()
     }
 
     fn span(&self) -> tracing::Span {
@@ -325,6 +412,6 @@ impl Waiter {
     }
 
     fn report(&self, update: ReportedQueuePosition) {
-        self.update.send_if_modified(|known| std::mem::replace(known, update) != update);
+        self.request.update.send_if_modified(|known| std::mem::replace(known, update) != update);
     }
 }

@@ -13,6 +13,9 @@ const JITTER_ROUND_TRIPS: u32 = 4;
 const MAX_DOUBLINGS: u32 = 6;
 /// The backoff lasts at most the TTL divided by this number, so that a split vote does not cost a whole TTL.
 const MAX_BACKOFF_TTL_DIVISOR: u32 = 8;
+/// Of so many failures in a row, a lock's queue may replace the backoffs of all but the last. Two rivals can
+/// both be first, in the queues of different voters, and only a random delay separates them then.
+const FAILURES_PER_REQUIRED_BACKOFF: u32 = 4;
 
 /// Tracks recent failed attempts, each of which lengthens the next backoff.
 #[derive(Debug, Default)]
@@ -38,6 +41,11 @@ impl Backoff {
         let min = (round_trip * MIN_BACKOFF_ROUND_TRIPS).min(max / 2);
         let jitter = (round_trip * JITTER_ROUND_TRIPS * (1 << doublings)).min(max.saturating_sub(min));
         min + cx.random_below(jitter)
+    }
+
+    /// Whether the latest delay has to pass even if the candidate queues.
+    pub(super) fn is_required(&self) -> bool {
+        self.consecutive_failures.is_multiple_of(FAILURES_PER_REQUIRED_BACKOFF)
     }
 
     pub(super) fn reset(&mut self) {
