@@ -1,7 +1,7 @@
 //! Exhaustive search: every order in which messages, amnesias and decisions can follow each other, on three
 //! voters or on one.
 //!
-//! Voters are the product's own: [`VoterModel`](quorate_fakes::VoterModel) handles requests, and is part of
+//! Voters are those of the simulation: [`VoterModel`](quorate_fakes::VoterModel) handles requests, and is part of
 //! the state. The rules for candidates (protocol.md §4) are written again in `rules.rs` and `effects.rs`,
 //! because the times and histories of the core's candidate make too many states. Messages may be late without
 //! limit, lost and out of order.

@@ -7,6 +7,7 @@ use fastrand::Rng;
 use tokio::time::sleep;
 use tracing::info;
 
+use crate::addresses::Side;
 use crate::network::{LinkFault, Links};
 use crate::time::{self, random_duration_ms};
 use crate::world::World;
@@ -101,8 +102,12 @@ impl Fault {
         }
     }
 
-    /// Begins now. A fault that takes no time, such as a kill, ignores `duration`.
+    /// Begins now. A fault that takes no time, such as a kill, ignores `duration`. A repaired world gets no
+    /// more faults.
     pub fn inject(self, world: &Arc<World>, duration: Duration) {
+        if world.repaired.is_cancelled() {
+            return;
+        }
         let is_instant = matches!(
             self,
             Self::Link(_, LinkFault::Forgotten)
@@ -119,7 +124,7 @@ impl Fault {
         self.begin(world, until);
         let world = Arc::clone(world);
         tokio::spawn(async move {
-            sleep(duration).await;
+            world.repaired.run_until_cancelled(sleep(duration)).await;
             self.end(&world);
         });
     }
@@ -134,7 +139,7 @@ impl Fault {
             Self::VoterClockStep(voter, by) => world.servers_of(voter).for_each(|mut one| one.ahead_us = by),
             Self::ScriptFlush(voter) => world.servers_of(voter).for_each(|mut one| one.flush_scripts()),
             Self::Promotion(voter) => world.promote_spare(voter),
-            Self::OldServerStop(voter) => world.network.stop_old_server(voter),
+            Self::OldServerStop(voter) => world.network.stop_server(voter, Side::Old),
             Self::Stall(host) => world.processes_on(host).iter().for_each(|one| one.stall_until(until)),
             // Clients read these faults in the history.
             Self::ClientsCutOff(_) | Self::AddressMove(_) => {}

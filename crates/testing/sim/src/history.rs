@@ -11,15 +11,19 @@ use quorate_supervisor::gate::runner::NotElectedReason;
 
 use crate::addresses::Side;
 use crate::faults::Fault;
+use crate::scenario::last_phase::Unmet;
 use crate::time::{NEVER, Span, TTL};
 
 /// Each list is in the order of the beginnings.
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about the workload")]
 pub struct History {
     /// How long the run has lasted.
     pub ended: Duration,
     /// Of all bytes on the network, and their times.
     pub traffic_hash: u64,
+    /// The outcome of a random run's last phase. All else but the hash ends where that phase begins.
+    pub(crate) last_phase: Option<Result<(), Unmet>>,
     /// The leases that programs have got.
     pub tenures: Vec<Tenure>,
     pub(crate) present_voters: Range<usize>,
@@ -37,6 +41,8 @@ pub struct History {
     pub(crate) round_trip: Duration,
     /// The longest time that work takes to stop.
     pub(crate) max_stop_time: Duration,
+    /// Whether programs that take a name again and again hold it only for a moment, and always release it.
+    pub(crate) has_brief_holds: bool,
     pub(crate) grants: Vec<Grant>,
     pub(crate) promises: Vec<Promise>,
     /// What the HTTP routes have shown.
@@ -317,6 +323,21 @@ impl History {
         })
     }
 
+    /// The waits that have not ended so far.
+    pub(crate) fn open_waits(&self) -> impl Iterator<Item = &Wait> {
+        self.waits.iter().filter(|wait| wait.span.end == NEVER && !self.exits.contains_key(&wait.process))
+    }
+
+    /// The leases whose work has not stopped so far.
+    pub(crate) fn at_work(&self) -> impl Iterator<Item = &Tenure> {
+        self.tenures.iter().filter(|one| one.span.end == NEVER && !self.exits.contains_key(&one.process))
+    }
+
+    /// For how long programs that take a name again and again hold it.
+    pub(crate) fn hold_ms(&self) -> Range<u64> {
+        if self.has_brief_holds { 1..4 } else { 10..15_000 }
+    }
+
     pub(crate) fn grants_at(&self, name: &str, voter: usize) -> impl Iterator<Item = &Grant> {
         self.grants.iter().filter(move |grant| grant.voter == voter && grant.name == name)
     }
@@ -349,7 +370,7 @@ impl History {
         })
     }
 
-    pub(crate) fn tenures_of(&self, name: &str) -> impl Iterator<Item = &Tenure> {
+    pub(crate) fn tenures_of(&self, name: &str) -> impl DoubleEndedIterator<Item = &Tenure> {
         self.tenures.iter().filter(move |tenure| tenure.name == name)
     }
 }

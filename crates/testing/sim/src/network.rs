@@ -67,9 +67,11 @@ pub struct Network(Arc<Mutex<State>>);
 struct State {
     rng: Rng,
     one_way_ms: RangeInclusive<u64>,
+    /// The delay of each direction for the hosts that do not have the usual one.
+    distances: BTreeMap<usize, Duration>,
     faults: Vec<(Links, LinkFault)>,
-    /// The voters whose old server has stopped.
-    stopped: Vec<usize>,
+    /// The servers that have stopped for good, with their voters.
+    stopped: Vec<(usize, Side)>,
     connections: BTreeMap<u64, Connection>,
     last_connection: u64,
     /// Those who wait for a request on these links that has these bytes.
@@ -127,6 +129,7 @@ impl Network {
         Self(Arc::new(Mutex::new(State {
             rng,
             one_way_ms,
+            distances: BTreeMap::new(),
             faults: Vec::new(),
             stopped: Vec::new(),
             connections: BTreeMap::new(),
@@ -141,6 +144,11 @@ impl Network {
         self.0.lock().unwrap().one_way_ms = ms..=ms;
     }
 
+    /// Sets the delay of each direction between one host and all voters.
+    pub fn set_distance(&self, host: usize, one_way: Duration) {
+        self.0.lock().unwrap().distances.insert(host, one_way);
+    }
+
     /// Returns when this operation is next sent on these links. A fault that begins then holds that very
     /// request.
     pub fn next_request(&self, links: Links, operation: &str) -> impl Future<Output = Route> + use<> {
@@ -151,7 +159,12 @@ impl Network {
 
     /// The longest one without a fault.
     pub(crate) fn round_trip(&self) -> Duration {
-        Duration::from_millis(2 * self.0.lock().unwrap().one_way_ms.end())
+        let state = self.0.lock().unwrap();
+        2 * state
+            .distances
+            .values()
+            .copied()
+            .fold(Duration::from_millis(*state.one_way_ms.end()), Duration::max)
     }
 
     pub(crate) fn traffic_hash(&self) -> u64 {
@@ -166,7 +179,7 @@ impl Network {
         let round_trip = 2 * self.0.lock().unwrap().random_delay(route);
         sleep(round_trip).await;
         let mut state = self.0.lock().unwrap();
-        let is_stopped = route.side == Side::Old && state.stopped.contains(&route.voter);
+        let is_stopped = state.stopped.contains(&(route.voter, route.side));
         if is_stopped || state.has(route, LinkFault::Reset) || state.has(route, LinkFault::Full) {
             return Err(io::ErrorKind::ConnectionRefused.into());
         }
@@ -203,12 +216,12 @@ impl Network {
         state.wake_readers();
     }
 
-    /// Resets the connections to the old server of a voter, and refuses new ones for good.
-    pub(crate) fn stop_old_server(&self, voter: usize) {
+    /// Resets the connections to one server of a voter, and refuses new ones for good.
+    pub(crate) fn stop_server(&self, voter: usize, side: Side) {
         let mut state = self.0.lock().unwrap();
-        state.stopped.push(voter);
+        state.stopped.push((voter, side));
         state.wake_readers();
-        state.connections.retain(|_, one| (one.route.voter, one.route.side) != (voter, Side::Old));
+        state.connections.retain(|_, one| (one.route.voter, one.route.side) != (voter, side));
     }
 
     /// As the kernel does when a process ends: what it has written still arrives.
@@ -231,6 +244,7 @@ impl State {
 
     fn random_delay(&mut self, route: Route) -> Duration {
         let usual = Duration::from_millis(self.rng.u64(self.one_way_ms.clone()));
+        let usual = self.distances.get(&route.host).copied().unwrap_or(usual);
         let extra = |fault| if let LinkFault::Slow(by) = fault { by } else { Duration::ZERO };
         usual + self.faults_of(route).map(extra).max().unwrap_or_default()
     }

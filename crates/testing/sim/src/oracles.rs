@@ -17,8 +17,15 @@ mod shown;
 
 use std::collections::BTreeMap;
 
+pub(crate) use self::commands::{COMMAND_LIMIT, VOTER_CHANGE_LIMIT};
 pub use self::excuses::Excuse;
 use self::excuses::first_excuse;
+pub(crate) use self::gaps::{
+    FAILOVER_LIMIT, HANDOVER_LIMIT, MEMBER_POLL_INTERVAL, SUBSCRIBE_TIME, quick_handover_limit,
+};
+pub(crate) use self::health::{MAX_REJOIN_TIME, RECONNECT_TIME};
+pub(crate) use self::jobs::MAX_WAIT as MAX_JOB_WAIT;
+pub(crate) use self::rollouts::ROLLOUT_LIMIT;
 pub(crate) use self::safety::STOP_GRACE;
 use crate::history::History;
 
@@ -78,11 +85,13 @@ pub enum Oracle {
     LargestTerm,
     /// Holders on two servers of a voter overlap only within the limits of a moved address.
     OneServer,
+    /// After the repair of all faults, each [demand](crate::scenario::last_phase::Demand) is met. Nothing is excused.
+    LastPhase,
 }
 
 impl Oracle {
     /// Each of them.
-    pub const ALL: [Self; 26] = [
+    pub const ALL: [Self; 27] = [
         Self::OneHolder,
         Self::Validity,
         Self::Shown,
@@ -109,6 +118,7 @@ impl Oracle {
         Self::Unmoved,
         Self::LargestTerm,
         Self::OneServer,
+        Self::LastPhase,
     ];
 }
 
@@ -152,6 +162,10 @@ impl Verdict {
         rollouts::outcome(history, &mut verdict);
         churn::scrapes(history, &mut verdict);
         causes::name_real_faults(history, &mut verdict);
+        if let Some(outcome) = &history.last_phase {
+            verdict
+                .judge(Oracle::LastPhase, None, outcome.is_ok(), || outcome.clone().unwrap_err().to_string());
+        }
         verdict
     }
 }

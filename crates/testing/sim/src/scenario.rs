@@ -1,12 +1,14 @@
 //! A random run: the seed draws the workload, the kinds of faults and their rates.
 //!
-//! After the faults, all hosts and a majority of the voters are healthy. The other voters may stay broken.
+//! After the faults, all hosts and a majority of the voters are healthy. The other voters may stay broken,
+//! until the [`last_phase`].
 //! Durations are those at the default TTL, and change in proportion to it.
 
 mod address_moves;
 mod container_kills;
 mod crontab;
 mod holder_faults;
+pub mod last_phase;
 mod random_faults;
 mod releases;
 
@@ -17,16 +19,19 @@ use fastrand::Rng;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use tokio::sync::watch;
+use tokio::task::JoinHandle;
 use tokio::time::{sleep, sleep_until};
 use tracing::info;
 
 use self::address_moves::Move;
+use self::last_phase::Survivors;
 use self::random_faults::FaultScope;
 use crate::faults::Fault;
 use crate::history::History;
 use crate::oracles::{Oracle, STOP_GRACE};
 use crate::process::Process;
 use crate::time::{self, Span, TTL, random_duration_ms};
+use crate::workloads::locks::Pace;
 use crate::workloads::programs::Client;
 use crate::workloads::rollouts::{Deployment, Strategy};
 use crate::workloads::{NAME, agent, elections, locks, operator, programs};
@@ -45,6 +50,8 @@ const SEEDS_PER_FAST_PATH_COMPARISON: u64 = 4;
 const TTLS: [Duration; 4] = [Duration::from_secs(3), TTL, TTL, Duration::from_secs(30)];
 const VOTER_COUNTS: [usize; 6] = [5, 3, 3, 3, 1, 1];
 const MAX_NAMES: usize = 7;
+/// With short holds, all hosts but the first are so far from the voters, in each direction.
+const DISTANT: Duration = Duration::from_millis(15);
 
 /// What a seed has drawn.
 #[derive(Clone, Copy, Debug)]
@@ -64,6 +71,8 @@ pub struct Scenario {
     /// Whether leaders are killed in containers that restart soon. Only in a single election or a rollout.
     kills_containers: bool,
     address_move: Option<Move>,
+    /// Whether a lock is held only for moments, in bursts by a host that is closer to the voters than the others.
+    has_short_holds: bool,
 }
 
 /// What the operator does.
@@ -142,8 +151,16 @@ impl Scenario {
             commands,
             kills_containers: (is_election || matches!(workload, Workload::Rollouts(_))) && rng.u8(..3) == 0,
             address_move: None,
+            has_short_holds: false,
         };
-        if rng.u8(..3) == 0 { scenario.with_move(&mut rng) } else { scenario }
+        if rng.u8(..3) == 0 {
+            scenario.with_move(&mut rng)
+        } else {
+            Self {
+                has_short_holds: workload == Workload::Lock { tasks: 1, limit: 1 } && !rng.bool(),
+                ..scenario
+            }
+        }
     }
 
     /// Most moves hit one voter, and meet no other fault of links or voters, which would excuse much.
@@ -192,7 +209,7 @@ impl Scenario {
         let Self { workload, commands, preferred, hosts, .. } = self;
         let has_priorities = (1..hosts).contains(&preferred);
         match oracle {
-            Oracle::OneHolder | Oracle::Validity | Oracle::LeaseKept => true,
+            Oracle::OneHolder | Oracle::Validity | Oracle::LeaseKept | Oracle::LastPhase => true,
             Oracle::Failover | Oracle::Handover => workload != Workload::Cron,
             Oracle::Churn | Oracle::Cause => {
                 matches!(workload, Workload::Election | Workload::Set | Workload::Rollouts(_))
@@ -218,78 +235,106 @@ impl Scenario {
     /// Panics if any task does.
     #[must_use]
     pub fn run(self) -> History {
-        World::run(self.seed, self.voters, async |world| {
-            world.history().ttl = self.ttl;
-            let stops_slowly = self.workload == Workload::Election && world.rng().bool();
-            let max_stop_time = world.scaled(if stops_slowly { STOP_GRACE } else { MAX_STOP_TIME });
-            world.history().max_stop_time = max_stop_time;
-
-            if self.seed.is_multiple_of(SEEDS_PER_FAST_PATH_COMPARISON) {
-                world.compare_fast_path();
-            }
-            if let Commands::VoterChange { first } = self.commands {
-                world.set_voter_lists(0..3, first..self.voters);
-            }
-
-            if let Some(address_move) = self.address_move {
-                address_move.start(world, self.hosts);
-            }
-            if self.kills_containers {
-                tokio::spawn(container_kills::inject_faults(Arc::clone(world)));
-            }
-            if let Workload::Rollouts(strategy) = self.workload {
-                let disturbing = async {
-                    sleep(FAULT_PERIOD.start).await;
-                    random_faults::inject_faults(world, self.reach, self.hosts).await;
-                };
-                let mut deployment = Deployment::new(world, self.hosts - 1, strategy);
-                if !self.kills_containers && world.rng().bool() {
-                    deployment.turn_crash_release_off();
+        let mut judged = History::default();
+        let whole = World::run(self.seed, self.voters, async |world| {
+            self.prepare(world);
+            let (survivors, supervisors) = match self.workload {
+                Workload::Rollouts(strategy) => (self.run_rollouts(world, strategy).await, Vec::new()),
+                Workload::Cron => {
+                    crontab::run(world, self.reach, self.hosts).await;
+                    (Survivors::Jobs(self.hosts), Vec::new())
                 }
-                let following = self.address_move.map_or(Duration::ZERO, Move::max_extra_time);
-                tokio::join!(disturbing, releases::release(world, deployment, following));
-                return;
-            }
-            if self.workload == Workload::Cron {
-                return crontab::run(world, self.reach, self.hosts).await;
-            }
+                _ => self.run_services(world).await,
+            };
+            judged = world.snapshot();
+            judged.last_phase = Some(last_phase::run(world, survivors, supervisors).await);
+        });
+        History { traffic_hash: whole.traffic_hash, ..judged }
+    }
 
-            let (changes, names) = watch::channel(random_names(&mut world.rng()));
-            for host in 0..self.hosts {
-                tokio::spawn(self.keep_running(
-                    Arc::clone(world),
-                    host,
-                    delay_updates(world.rng(), names.clone()),
-                ));
-            }
+    fn prepare(self, world: &Arc<World>) {
+        world.history().ttl = self.ttl;
+        let stops_slowly = self.workload == Workload::Election && world.rng().bool();
+        let max_stop_time = world.scaled(if stops_slowly { STOP_GRACE } else { MAX_STOP_TIME });
+        world.history().max_stop_time = max_stop_time;
+        if self.seed.is_multiple_of(SEEDS_PER_FAST_PATH_COMPARISON) {
+            world.compare_fast_path();
+        }
+        for host in (0..self.hosts).filter(|_| self.has_short_holds) {
+            world.network.set_distance(host, if host == 0 { locks::NEAR } else { DISTANT });
+        }
 
-            sleep(world.scaled(FAULT_PERIOD.start)).await;
-            match self.commands {
-                Commands::None => {}
-                Commands::Steering { pauses } => drop(tokio::spawn(self.steer(Arc::clone(world), pauses))),
-                Commands::VoterChange { .. } => drop(tokio::spawn(self.change_voters(Arc::clone(world)))),
-            }
-            match self.workload {
-                Workload::Set => drop(tokio::spawn(change_names(Arc::clone(world), changes))),
-                Workload::Election if self.address_move.is_some_and(|one| one.is_alone) => {}
-                Workload::Election => drop(tokio::spawn(holder_faults::inject_faults(
-                    Arc::clone(world),
-                    self.hosts,
-                    self.commands != Commands::None,
-                ))),
-                _ => {}
-            }
+        if let Commands::VoterChange { first } = self.commands {
+            world.set_voter_lists(0..3, first..self.voters);
+        }
+        if let Some(address_move) = self.address_move {
+            address_move.start(world, self.hosts);
+        }
+        if self.kills_containers {
+            tokio::spawn(container_kills::inject_faults(Arc::clone(world)));
+        }
+    }
+
+    async fn run_rollouts(self, world: &Arc<World>, strategy: Strategy) -> Survivors {
+        let disturbing = async {
+            sleep(FAULT_PERIOD.start).await;
             random_faults::inject_faults(world, self.reach, self.hosts).await;
-            if matches!(self.workload, Workload::Lock { .. }) {
-                // Only a process that is asked to end counts its tasks.
-                sleep_until(time::instant(FAULT_PERIOD.end)).await;
-                Fault::Shutdown(0).inject(world, Duration::ZERO);
-            }
+        };
+        let mut deployment = Deployment::new(world, self.hosts - 1, strategy);
+        if !self.kills_containers && world.rng().bool() {
+            deployment.turn_crash_release_off();
+        }
+        let following = self.address_move.map_or(Duration::ZERO, Move::max_extra_time);
+        tokio::join!(disturbing, releases::release(world, &mut deployment, following));
+        Survivors::Pods(Box::new(deployment))
+    }
 
-            let end = if self.workload == Workload::Set { SET_RUN_DURATION } else { RUN_DURATION };
-            let following = self.address_move.map_or(Duration::ZERO, Move::extra_time);
-            sleep_until(time::instant(world.scaled(end) + following)).await;
-        })
+    /// Runs a workload whose processes a supervisor restarts. Returns the supervisors, too.
+    async fn run_services(self, world: &Arc<World>) -> (Survivors, Vec<JoinHandle<()>>) {
+        let (changes, names) = watch::channel(random_names(&mut world.rng()));
+        let supervise = |host| {
+            tokio::spawn(self.keep_running(
+                Arc::clone(world),
+                host,
+                delay_updates(world.rng(), names.clone()),
+            ))
+        };
+        let supervisors = (0..self.hosts).map(supervise).collect();
+
+        sleep(world.scaled(FAULT_PERIOD.start)).await;
+        match self.commands {
+            Commands::None => {}
+            Commands::Steering { pauses } => drop(tokio::spawn(self.steer(Arc::clone(world), pauses))),
+            Commands::VoterChange { .. } => drop(tokio::spawn(self.change_voters(Arc::clone(world)))),
+        }
+        match self.workload {
+            Workload::Set => drop(tokio::spawn(change_names(Arc::clone(world), changes))),
+            Workload::Election if self.address_move.is_some_and(|one| one.is_alone) => {}
+            Workload::Election => drop(tokio::spawn(holder_faults::inject_faults(
+                Arc::clone(world),
+                self.hosts,
+                self.commands != Commands::None,
+            ))),
+            _ => {}
+        }
+        random_faults::inject_faults(world, self.reach, self.hosts).await;
+        if matches!(self.workload, Workload::Lock { .. }) {
+            // Only a process that is asked to end counts its tasks.
+            sleep_until(time::instant(FAULT_PERIOD.end)).await;
+            Fault::Shutdown(0).inject(world, Duration::ZERO);
+        }
+
+        let end = if self.workload == Workload::Set { SET_RUN_DURATION } else { RUN_DURATION };
+        let following = self.address_move.map_or(Duration::ZERO, Move::extra_time);
+        sleep_until(time::instant(world.scaled(end) + following)).await;
+
+        let survivors = match self.workload {
+            Workload::Election => Survivors::Candidates(self.hosts),
+            Workload::Set => Survivors::Members(self.hosts),
+            Workload::Jobs => Survivors::Waiters(1),
+            _ => Survivors::Waiters(self.hosts),
+        };
+        (survivors, supervisors)
     }
 
     /// As a supervisor or cron does.
@@ -323,6 +368,10 @@ impl Scenario {
                 _ => elections::candidate(process, priority).boxed_local(),
             },
             Workload::Set => elections::set_member(process, priority, names).boxed_local(),
+            Workload::Lock { .. } if self.has_short_holds => {
+                locks::short_holder(process, if host == 0 { Pace::Bursts } else { Pace::Irregular })
+                    .boxed_local()
+            }
             Workload::Lock { tasks, limit } => locks::worker(process, tasks, limit).boxed_local(),
             Workload::Agent { takes_locks } => agent::agent(process, takes_locks).boxed_local(),
             Workload::Jobs if host == 0 => locks::worker(process, 1, 1).boxed_local(),

@@ -107,6 +107,13 @@ impl Voter {
         Some((format!("quorate:{digits}"), Duration::from_millis(left_ms.try_into().ok()?)))
     }
 
+    /// The keys that have not expired.
+    pub(crate) fn keys(&mut self) -> Vec<String> {
+        let reply = self.command(&["SCAN", "0", "COUNT", "1000000"]);
+        // The lines before the keys are the reply's length, the cursor, and the number of keys.
+        reply.lines().skip(4).filter(|line| !line.starts_with('$')).map(str::to_owned).collect()
+    }
+
     /// What tells this memory from an earlier or a later one.
     pub(crate) fn instance(&self) -> Option<Bytes> {
         self.server.lock().unwrap().keyspace.field(b"quorate:memory", b":instance").cloned()

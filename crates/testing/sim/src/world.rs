@@ -15,19 +15,22 @@ use quorate_proto::TrustServers;
 use quorate_runtime::NotedBallot;
 use tokio::runtime::{Builder, LocalOptions};
 use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
 use tracing::info;
 
 use crate::addresses::Side;
-use crate::faults::RestartData;
+use crate::faults::{Fault, RestartData, links_of};
 use crate::grants::GrantTracker;
 use crate::history::{Exit, History};
 use crate::network::{Network, Route};
 use crate::process::{Host, Process};
-use crate::time;
+use crate::time::{self, NEVER};
 use crate::voter::{self, Voter};
 
 pub(crate) const VOTER_NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 const MAX_HOSTS: usize = 8;
+/// No workload has a process on this host.
+pub(crate) const OPERATOR_HOST: usize = MAX_HOSTS - 1;
 /// Work takes up to this time to stop, unless the run has another limit.
 pub(crate) const MAX_STOP_TIME: Duration = Duration::from_millis(200);
 
@@ -47,6 +50,8 @@ pub struct World {
     pub(crate) critical_moments: Notify,
     /// Notified when any work begins.
     pub(crate) work_begun: Notify,
+    /// Cancelled when all faults end for good.
+    pub(crate) repaired: CancellationToken,
     /// They outlive their processes.
     pub(crate) files: Mutex<BTreeMap<PathBuf, Vec<u8>>>,
     /// The noted ballot of each pod, with the number of the process that wrote it.
@@ -73,14 +78,7 @@ impl World {
             assert!(!HAS_PANICKED.get(), "a task has panicked");
             // They refer to the world.
             world.processes.lock().unwrap().clear();
-            world.history().end_abandoned_grants();
-            History {
-                ended: time::now(),
-                stored_entries: voter::stored_history(world.voters.iter().chain(&world.spares)),
-                traffic_hash: world.network.traffic_hash(),
-                round_trip: world.network.round_trip(),
-                ..world.history().clone()
-            }
+            world.snapshot()
         })
     }
 
@@ -94,6 +92,7 @@ impl World {
             hosts: (0..MAX_HOSTS).map(|number| Host::random(number, &mut rng)).collect(),
             critical_moments: Notify::new(),
             work_begun: Notify::new(),
+            repaired: CancellationToken::new(),
             grants: Mutex::new(GrantTracker::new()),
             files: Mutex::default(),
             ballot_notes: Mutex::default(),
@@ -117,6 +116,48 @@ impl World {
     pub fn history(&self) -> MutexGuard<'_, History> {
         // Destructors write here, also after a panic.
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The history of a run that would end now.
+    pub(crate) fn snapshot(&self) -> History {
+        let mut history = History {
+            ended: time::now(),
+            stored_entries: voter::stored_history(self.voters.iter().chain(&self.spares)),
+            traffic_hash: self.network.traffic_hash(),
+            round_trip: self.network.round_trip(),
+            ..self.history().clone()
+        };
+        history.end_abandoned_grants();
+        history
+    }
+
+    /// Ends all faults. Each address leads all hosts to one server from now on, and the other server stops.
+    pub(crate) fn repair(&self) {
+        self.repaired.cancel();
+        let now = time::now();
+        let faults = &mut self.history().faults;
+        let has_moved_for_good = |&voter: &usize| {
+            faults.iter().any(|(span, fault)| match *fault {
+                Fault::AddressMove(links) => links.voter == Some(voter) && span.end >= NEVER,
+                Fault::OldServerStop(stopped) => stopped == voter,
+                _ => false,
+            })
+        };
+        let moved: Vec<_> = (0..self.voters.len()).filter(has_moved_for_good).collect();
+
+        for (span, _) in faults.iter_mut() {
+            span.end = span.end.min(now);
+        }
+        faults.extend(moved.iter().map(|&voter| (now..NEVER, Fault::AddressMove(links_of(voter)))));
+        for voter in 0..self.voters.len() {
+            self.network.stop_server(voter, if moved.contains(&voter) { Side::Old } else { Side::Spare });
+        }
+    }
+
+    /// The keys of the server to which a voter's address leads an operator.
+    pub(crate) fn keys(&self, voter: usize) -> Vec<String> {
+        let side = self.history().address_at(OPERATOR_HOST, voter, time::now());
+        self.server(voter, side).lock().unwrap().keys()
     }
 
     pub(crate) fn ttl(&self) -> Duration {
@@ -228,14 +269,12 @@ impl World {
         process
     }
 
+    pub(crate) fn processes(&self) -> Vec<Arc<Process>> {
+        self.processes.lock().unwrap().values().cloned().collect()
+    }
+
     pub(crate) fn processes_on(&self, host: usize) -> Vec<Arc<Process>> {
-        self.processes
-            .lock()
-            .unwrap()
-            .values()
-            .filter(|process| process.host.number == host)
-            .cloned()
-            .collect()
+        self.processes().into_iter().filter(|process| process.host.number == host).collect()
     }
 
     pub(crate) fn end(&self, process: &Process, is_killed: bool) {

@@ -11,11 +11,11 @@ use crate::workloads::NAME;
 
 /// The candidates read a request within 11.5 s, even without a notification. Then a dead holder's lease may
 /// have to expire.
-const COMMAND_LIMIT: Duration = Duration::from_secs(25);
+pub(crate) const COMMAND_LIMIT: Duration = Duration::from_secs(25);
 /// `resume` waits so long for the next leader, at any TTL. Its last poll is included.
 const RESUME_LIMIT: Duration = Duration::from_secs(20 + 1);
 /// New voters join, and then the leases of the former list end.
-const VOTER_CHANGE_LIMIT: Duration = Duration::from_secs(35);
+pub(crate) const VOTER_CHANGE_LIMIT: Duration = Duration::from_secs(35);
 /// A new candidate has written its note after this time.
 const CANDIDATE_LISTING_TIME: Duration = Duration::from_secs(2);
 

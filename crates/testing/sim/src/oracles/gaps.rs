@@ -11,9 +11,9 @@ use crate::time::{Span, TTL, length, overlap, steps};
 use crate::workloads::NAME;
 
 /// A poll's interval, an attempt that times out, and the longest backoff.
-pub(super) const HANDOVER_LIMIT: Duration = Duration::from_millis(500 + 500 + 1250);
+pub(crate) const HANDOVER_LIMIT: Duration = Duration::from_millis(500 + 500 + 1250);
 /// The same, after a dead holder's record has stayed unchanged for 10.1 s.
-const FAILOVER_LIMIT: Duration = HANDOVER_LIMIT.saturating_add(health::OBSERVER_WAIT);
+pub(crate) const FAILOVER_LIMIT: Duration = HANDOVER_LIMIT.saturating_add(health::OBSERVER_WAIT);
 /// How much longer a lower priority waits.
 const LOWER_PRIORITY_DELAY: Duration = Duration::from_secs(2);
 /// The release and its notification, a poll, the first grant, the other grants, and the confirmation.
@@ -21,7 +21,7 @@ const HANDOVER_ROUND_TRIPS: u32 = 5;
 /// Three turns of tasks that come late, at any TTL.
 const SCHEDULING_SLACK: Duration = Duration::from_millis(60);
 /// A new standby has subscribed and read the notes after this time.
-const SUBSCRIBE_TIME: Duration = Duration::from_secs(2);
+pub(crate) const SUBSCRIBE_TIME: Duration = Duration::from_secs(2);
 /// A program that has missed the notification reads the end of a pause so much later.
 const MISSED_NOTIFICATION_DELAY: Duration = Duration::from_secs(15);
 /// For so long only the chosen candidate may take the lease.
@@ -30,7 +30,7 @@ const SWITCHOVER_RESERVATION: Duration = Duration::from_secs(5);
 /// higher priority is over.
 const NAME_CHANGE_SETTLE_TIME: Duration = Duration::from_secs(10);
 /// How often a member of a set reads who else is there.
-const MEMBER_POLL_INTERVAL: Duration = Duration::from_millis(2500);
+pub(crate) const MEMBER_POLL_INTERVAL: Duration = Duration::from_millis(2500);
 
 /// A time in which no work runs.
 struct Gap<'a> {
@@ -65,6 +65,10 @@ pub(super) fn are_short(history: &History, verdict: &mut Verdict) {
             former = former.into_iter().chain(next).max_by_key(|tenure| tenure.term);
         }
     }
+}
+
+pub(crate) fn quick_handover_limit(round_trip: Duration) -> Duration {
+    HANDOVER_ROUND_TRIPS * round_trip + SCHEDULING_SLACK
 }
 
 /// The work of a stalled host ends with its lease, although it notices that later.
@@ -117,7 +121,7 @@ impl Gap<'_> {
         if let Some(former) =
             self.former.filter(|former| former.loss.is_none() && history.is_single_election())
         {
-            let limit = HANDOVER_ROUND_TRIPS * history.round_trip + SCHEDULING_SLACK;
+            let limit = quick_handover_limit(history.round_trip);
             verdict.judge(
                 Oracle::QuickHandover,
                 self.excuse_for_slow_handover(former),

@@ -10,7 +10,7 @@ use crate::time::{NEVER, Span, overlap};
 
 /// After a fault, to notice a dead connection and open a new one: a poll's interval, a voter timeout and an
 /// attempt.
-const RECONNECT_TIME: Duration = Duration::from_secs(2);
+pub(crate) const RECONNECT_TIME: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const VOTER_TIMEOUT: Duration = Duration::from_millis(500);
 /// The longest one without a fault, at any TTL.
@@ -18,7 +18,7 @@ const ROUND_TRIP: Duration = Duration::from_millis(30);
 /// A held record that has stayed unchanged for so long may be taken.
 pub(super) const OBSERVER_WAIT: Duration = Duration::from_millis(10_100);
 /// The longest wait of a voter that has lost its data, by docs/reference/guarantees.md.
-pub(super) const MAX_REJOIN_TIME: Duration = Duration::from_millis(20_200);
+pub(crate) const MAX_REJOIN_TIME: Duration = Duration::from_millis(20_200);
 
 /// The faults that one host feels, or those that any host does.
 #[derive(Clone, Copy)]

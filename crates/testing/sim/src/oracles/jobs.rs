@@ -14,7 +14,7 @@ use crate::time::{Span, overlap};
 /// A host needs so long to find a holder.
 const HOLDER_DISCOVERY_TIME: Duration = Duration::from_secs(1);
 /// Five ttls, and the end of an attempt.
-const MAX_WAIT: Duration = Duration::from_mins(1);
+pub(crate) const MAX_WAIT: Duration = Duration::from_mins(1);
 /// A lease of this age belongs to an earlier run, and a host skips a run that has begun in the same minute.
 const MINUTE: Duration = Duration::from_mins(1);
 /// How far two clocks drift apart in a run, plus the time from an election to the start of its job.

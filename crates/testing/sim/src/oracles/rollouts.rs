@@ -12,7 +12,7 @@ use crate::workloads::rollouts::{Behavior, MAX_BACK_OFF, MIN_READY};
 const CRASH_RECOVERY_TIME: Duration = TTL.saturating_mul(3).saturating_add(MAX_BACK_OFF);
 /// Without the start of the work: four pods in turn start and are probed within 6 s each, the leader reads
 /// the request within 10 s and hands over, and the work stays ready for 5 s.
-const ROLLOUT_LIMIT: Duration = Duration::from_secs(4 * 6 + 10 + 3 + 5);
+pub(crate) const ROLLOUT_LIMIT: Duration = Duration::from_secs(4 * 6 + 10 + 3 + 5);
 /// A standby reads the state of starting work each second, and its trial begins within the next one.
 const READINESS_PROPAGATION_TIME: Duration = Duration::from_secs(2);
 

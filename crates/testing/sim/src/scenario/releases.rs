@@ -25,7 +25,7 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(25);
 const MAX_RUN_DURATION: Duration = Duration::from_secs(400);
 
 /// Returns when the last release has settled, or should have. Faults may last `extra_time` longer than usual.
-pub(super) async fn release(world: &World, mut deployment: Deployment, extra_time: Duration) {
+pub(super) async fn release(world: &World, deployment: &mut Deployment, extra_time: Duration) {
     let mut rng = world.rng();
     deployment.roll_out(GOOD);
     deployment.run(INSTALL_TIME).await;

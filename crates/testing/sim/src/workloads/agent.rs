@@ -63,8 +63,10 @@ async fn acquire_repeatedly(client: &Client<'_>) {
     while !client.process.shutdown.is_cancelled() {
         let cancel_after = if rng.u8(..4) == 0 { random_duration_ms(&mut rng, 1..3000) } else { NEVER };
         if let Ok(Some(lease)) = timeout(cancel_after, client.take()).await {
-            let ending = if rng.u8(..8) == 0 { Ending::Silence } else { Ending::Delete };
-            client.hold(&lease, random_duration_ms(&mut rng, 10..15_000), ending).await;
+            let is_silent = rng.u8(..8) == 0 && !client.process.world.history().has_brief_holds;
+            let ending = if is_silent { Ending::Silence } else { Ending::Delete };
+            let hold_ms = client.process.world.history().hold_ms();
+            client.hold(&lease, random_duration_ms(&mut rng, hold_ms), ending).await;
         }
         sleep(random_duration_ms(&mut rng, 1..5000)).await;
     }

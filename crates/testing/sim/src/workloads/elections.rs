@@ -39,8 +39,9 @@ pub async fn set_member(process: Arc<Process>, priority: u16, names: watch::Rece
     process.world.history().is_set = true;
     let builder = Elections::builder(names.borrow().clone());
     let metrics = Metrics::new();
-    let builder =
-        builder.each(|election| election.identity(process.identity()).priority(priority).metrics(&metrics));
+    let ttl = process.world.ttl();
+    let builder = builder
+        .each(|election| election.ttl(ttl).identity(process.identity()).priority(priority).metrics(&metrics));
     run_with_scraping(&process, || metrics.render(), lead_assignments(Arc::clone(&process), builder, names))
         .await;
 }

@@ -36,14 +36,14 @@ async fn holder_and_waiters(world: &Arc<World>, limit: usize, waiters: usize) ->
     holder
 }
 
-async fn start_waiters(world: &Arc<World>, waiters: usize) {
+pub async fn start_waiters(world: &Arc<World>, waiters: usize) {
     for host in 1..=waiters {
         start_waiter(world, host);
         sleep(SECOND / 2).await;
     }
 }
 
-fn start_waiter(world: &Arc<World>, host: usize) {
+pub fn start_waiter(world: &Arc<World>, host: usize) {
     world.start(host, async |process| {
         let voters = connect(&process);
         take_once(&process, lock(&process, &voters)).await;

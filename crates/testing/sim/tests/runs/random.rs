@@ -215,6 +215,12 @@ fn new_leader_adopts_voter_that_two_rivals_have_tried() {
 
 #[test]
 #[ignore = "tier 3"]
+fn distant_waiter_gets_its_turn_after_first_polls_have_timed_out() {
+    simulate(&["run", "7109", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
