@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term, end_reason_str};
-use quorate_work_contract::{FailureCause, JobEnd, RunResult, WorkEnd, WorkState};
+use quorate_work_contract::{JobEnd, RunResult, WorkEnd, WorkState};
 
 use super::lease::Lease;
 use super::process_tree::ProcessTree;
@@ -67,9 +67,6 @@ impl CommandExit {
         let has_failed = reason.is_none() && !was_signalled && ended.code != 0;
         if has_failed {
             tracing::warn!(%election, term, code = ended.code, "the command failed");
-            if let Some(term) = term.filter(|_| work.is_past_max_hold) {
-                link.report(Report::Unhealthy(term, FailureCause::HeldTooLong));
-            }
         }
 
         let exited_by_itself = reason.is_none() && !was_signalled && !work.is_past_max_hold;

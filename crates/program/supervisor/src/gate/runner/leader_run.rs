@@ -275,7 +275,7 @@ impl LeaderRun {
                 "stopping the command: it has run for as long as --hold-at-most allows");
             self.work.is_past_max_hold = true;
             self.work.stop_cause = Some(StopCause::HoldAtMost);
-            self.link.report(Report::Work(self.lease.term, WorkState::Failed));
+            self.link.report(Report::Unhealthy(self.lease.term, FailureCause::HeldTooLong));
             self.work.request_stop(self.plan.task.stop_signal);
         }
         self.tighten_kill_deadline(KillDeadline::after(now, self.plan.task.stop_grace));
