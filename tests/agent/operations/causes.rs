@@ -203,3 +203,24 @@ fn crash_without_a_witness_is_unknown() {
     assert_exported(&standby, "unknown");
     assert_eq!(first_end(&voters, &standby, "unknown")["ended"], "expired");
 }
+
+#[test]
+#[ignore = "tier 2"]
+fn worker_that_stops_with_its_sidecar_has_not_failed() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("healthy");
+    std::fs::write(&file, "").unwrap();
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let sidecar = Launch::new("one", voters.urls(), LONG_TTL)
+        .flag("--health-cmd", &format!("test -e '{}'", file.display()))
+        .flag("--health-interval", "100ms")
+        .start();
+    // The promise keeps the lease while the checks fail.
+    eventually("it promises time", || sidecar.code("/readyz?role=leader&forMs=2000") == 200);
+    sidecar.signal(Signal::SIGTERM);
+    std::fs::remove_file(&file).unwrap();
+
+    let end = || quorate("history", &voters, &["--output=json"]).json()[0].take();
+    eventually("the end is recorded", || end()["ended"] == "shutdown");
+    assert_eq!(end()["cause"], json!({"kind": "stopped"}));
+}
