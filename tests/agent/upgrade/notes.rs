@@ -93,4 +93,5 @@ fn mixed_versions_read_each_others_failures() {
     line.args(quorate(&["history", "--election=orders", "--output=json"], voters.urls()).get_args());
     let read_by_old = failure_of(&stdout_of(&mut line).parse().unwrap(), "new").unwrap();
     assert_eq!((&read_by_old["term"], &read_by_old["to"]), (&of_new["term"], &of_new["to"]));
+    assert_eq!(read_by_old["failure"], of_new["failure"]);
 }

@@ -56,7 +56,7 @@ pub struct HistoryEntry {
     pub expired_term: Option<Term>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
-    /// How the work failed, as Quorate 0.9.0 has stored it.
+    /// How the work failed, in a fixed sentence. Quorate 0.9.0 stores and reads only this, and no cause.
     #[serde(rename = "failure", skip_serializing_if = "Option::is_none")]
     pub failure_message: Option<String>,
     /// The cause, if it does not follow from the other fields. [`Self::cause`] has it in every case.

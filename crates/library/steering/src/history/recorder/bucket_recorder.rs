@@ -134,6 +134,7 @@ impl BucketRecorder {
                 led.exit_code = run.exit_code;
                 led.cut_off = run.cut_off.map(|how| how.word().to_owned());
                 led.recorded_cause = cause;
+                led.failure_message = led.to_tenure().failure;
 
                 self.churn_trackers.for_election(&info.election).record_observed(led.clone());
                 self.queue(led);
