@@ -863,7 +863,7 @@ components:
       properties:
         kind:
           type: string
-          examples: [voters, stall, clock, work, unready, stuck, exited, statusFile, containerKilled, clientSilent, operator, eviction, rollout, stopped, planned, unknown]
+          examples: [voters, stall, clock, work, unready, stuck, exited, statusFile, containerKilled, clientSilent, clientLate, operator, eviction, rollout, stopped, planned, unknown]
         silent: { type: array, items: { type: string }, description: "For `voters`: those that did not answer in time." }
         failing: { type: array, items: { type: string }, description: "For `voters`: those that answered with errors." }
         denying: { type: array, items: { type: string }, description: "For `voters`: those that did not have the lease." }

@@ -209,3 +209,20 @@ fn history_ends_leadership_of_killed_client_at_its_last_keep() {
     assert!((before.as_str()..=after.as_str()).contains(&history[0]["to"].as_str().unwrap()), "{history}");
     assert!(history[1]["nobodyLedMs"].as_f64() > Some(2000.0), "{history}");
 }
+
+#[test]
+#[ignore = "tier 2"]
+fn history_does_not_take_late_client_for_killed_one() {
+    let ttl = Duration::from_secs(10);
+    let voters = Voters::warmed_up(3, ttl);
+    let a = Host::new("a", &voters, ttl);
+    let lease = a.take(&campaign());
+    eventually("the client has missed its keep", || !lease.may_work());
+    thread::sleep(ttl / 10);
+    lease.delete();
+    let mut command = super::operators::command(&["history", "--output=json"], &voters);
+    eventually("the end is recorded", || {
+        let history: Value = quorate_testkit::process::stdout_of(&mut command).parse().unwrap();
+        history[0]["cause"] == json!({"kind": "clientLate"})
+    });
+}

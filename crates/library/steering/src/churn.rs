@@ -143,12 +143,13 @@ fn kind(tenure: &HistoryEntry, next: Option<&HistoryEntry>) -> ChangeKind {
 fn cause_label(tenure: &HistoryEntry, kind: ChangeKind) -> CauseLabel {
     match tenure.cause() {
         Some(Cause::Voters { .. }) => CauseLabel::Voters,
-        Some(Cause::Stall { .. } | Cause::Clock) => CauseLabel::Stall,
+        Some(Cause::Stall { .. } | Cause::Clock | Cause::ClientLate) => CauseLabel::Stall,
         Some(Cause::Work { .. } | Cause::Unready | Cause::Stuck | Cause::Exited | Cause::StatusFile) => {
             CauseLabel::Work
         }
         Some(Cause::ContainerKilled | Cause::ClientSilent) => CauseLabel::Killed,
         Some(Cause::Operator) => CauseLabel::Operator,
+        Some(Cause::Unknown) => CauseLabel::Unknown,
         _ if kind == ChangeKind::Disruption => CauseLabel::Eviction,
         _ if kind == ChangeKind::RestartLoop => CauseLabel::Restarts,
         _ => CauseLabel::Unknown,

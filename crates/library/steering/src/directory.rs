@@ -75,10 +75,12 @@ impl ElectionEntry {
     }
 
     /// Makes the history show `term` as lapsed, although the lease will be released: the program that held it
-    /// has fallen silent. The leadership ends at `last_keep`, or else with the release.
+    /// has fallen silent. The leadership ends at `last_keep`. `None` means that the program has come back to delete
+    /// its lease, so that the leadership ends with the release.
     pub fn record_silent_client(&self, term: Term, last_keep: Option<Moment>) {
         self.steering.set_handover(term, Ending::Lapsed, None);
-        self.steering.record_cause(term, Cause::ClientSilent, last_keep);
+        let cause = if last_keep.is_some() { Cause::ClientSilent } else { Cause::ClientLate };
+        self.steering.record_cause(term, cause, last_keep);
     }
 
     /// The election's name.

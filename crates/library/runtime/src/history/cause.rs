@@ -51,6 +51,8 @@ pub enum Cause {
     ContainerKilled,
     /// The program that held the lease through an agent stopped sending `keep`.
     ClientSilent,
+    /// The program that held the lease through an agent sent no `keep` in time, but then gave the lease back.
+    ClientLate,
     /// An operator asked for a switchover, a pause or a resignation.
     Operator,
     /// The leader's pod stopped leading, and no rollout replaced it.

@@ -31,11 +31,12 @@ impl HistoryEntry {
                 "the leader's container was killed, or Quorate in it, for example for lack of memory"
             }
             Cause::ClientSilent => "the agent's client stopped renewing: it was killed, or it stalled",
+            Cause::ClientLate => "the agent's client stalled, or did not renew in time for another reason",
             Cause::Rollout => "a rollout replaced the pod",
             Cause::Eviction if *ending == Ending::Resigned => {
-                "no rollout: the pod resigned, or was evicted, deleted or restarted"
+                "the pod resigned, or was evicted, deleted or restarted outside a rollout"
             }
-            Cause::Eviction => "no rollout: the pod was evicted, deleted or restarted",
+            Cause::Eviction => "the pod was evicted, deleted or restarted outside a rollout",
             Cause::Clock | Cause::Unready | Cause::Stopped | Cause::Planned | Cause::Unknown => {
                 ending.explanation().unwrap_or("unknown to this version of Quorate")
             }

@@ -77,7 +77,7 @@ impl<'a> End<'a> {
             Cause::Work { .. } => tenure.is_none_or(|tenure| tenure.has_failed),
             Cause::Unready => tenure.is_none_or(|tenure| tenure.ready_at.is_none()),
             Cause::ContainerKilled => tenure.is_none() || self.was_killed(),
-            Cause::ClientSilent => history.has_agents && self.may_have_been_silent(),
+            Cause::ClientSilent | Cause::ClientLate => history.has_agents && self.may_have_been_silent(),
             Cause::Eviction => tenure.is_none_or(|tenure| tenure.is_shutdown),
             Cause::Operator => {
                 let requests = history.commands.iter().filter(|command| {
