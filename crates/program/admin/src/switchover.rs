@@ -21,6 +21,9 @@ use crate::status::report::State;
 
 /// How long to wait for work to stop: the maximum `timing.drainTimeout` plus a TTL.
 const WORK_STOP_TIMEOUT: Duration = Duration::from_mins(70);
+/// The longest wait for a leader that keeps its lease. The request expires soon afterwards, and then no longer says
+/// why nothing has happened.
+const MAX_STOP_WAIT: Duration = Duration::from_mins(69);
 /// How long a switchover waits for the leader's work to stop, however short its timeout is. A leader has published a
 /// slow stop by then.
 const MIN_STOP_WAIT: Duration = SlowStop::THRESHOLD.saturating_add(Duration::from_secs(2));
@@ -184,7 +187,8 @@ async fn wait_for_outcome(
     progress: &mut impl FnMut(SwitchoverEvent<'_>),
 ) -> Result<Option<(SwitchoverOutcome, Option<Leader>)>, SwitchoverFailure> {
     let mut last_term = plan.from.term;
-    let mut stop_wait = StopWait { plan, timeout: ready_timeout, last_read: None, is_reported: false };
+    let timeout = ready_timeout.min(MAX_STOP_WAIT);
+    let mut stop_wait = StopWait { plan, timeout, last_read: None, is_reported: false };
     let mut outcome = None;
     for _ in 0..Succession::MAX_TERMS {
         let Some(next) = &wait_for_next_leader(client, last_term, &mut stop_wait, progress).await? else {
