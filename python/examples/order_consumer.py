@@ -22,7 +22,7 @@ async def main():
     queue = Redis.from_url(os.environ["REDIS_URL"], decode_responses=True)
     election = quorate.Voters(os.environ["REDIS_URL"]).election("order-consumer")
     for number in signal.SIGINT, signal.SIGTERM:
-        asyncio.get_running_loop().add_signal_handler(number, election.stop)
+        asyncio.get_running_loop().add_signal_handler(number, election.finish)
 
     async for leadership in election:
         while leadership:

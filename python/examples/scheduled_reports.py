@@ -17,7 +17,7 @@ def report(leadership):
 
 election = quorate.Voters(os.environ["REDIS_URL"]).election("reports")
 for number in signal.SIGINT, signal.SIGTERM:
-    signal.signal(number, lambda *_: election.stop())
+    signal.signal(number, lambda *_: election.finish())
 
 for leadership in election:
     scheduler = BackgroundScheduler()

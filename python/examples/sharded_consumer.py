@@ -38,7 +38,7 @@ async def main():
     voters = quorate.Voters(os.environ["REDIS_URL"])
     async with voters.elections(SHARDS) as shards, asyncio.TaskGroup() as consumers:
         for number in signal.SIGINT, signal.SIGTERM:
-            asyncio.get_running_loop().add_signal_handler(number, shards.stop)
+            asyncio.get_running_loop().add_signal_handler(number, shards.finish)
         async for leadership in shards:
             consumers.create_task(consume(leadership, queues))
 

@@ -11,6 +11,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::error;
 
 use crate::election::Candidate;
+use crate::finish::Finish;
 use crate::lease::Lease;
 use crate::runtime::Service;
 
@@ -21,7 +22,8 @@ const STILL_HELD_RETRY: Duration = Duration::from_millis(20);
 /// already logged the mismatch.
 const INERT_RETRY: Duration = Duration::from_millis(200);
 
-/// A task that campaigns again after each lost leadership, until the task is stopped or dropped.
+/// A task that campaigns again after each lost leadership, until the task is stopped or dropped, or the
+/// election has to finish.
 #[derive(Clone)]
 pub struct Background {
     lease: CurrentLease,
@@ -42,7 +44,7 @@ impl CurrentLease {
 }
 
 impl Background {
-    pub fn start(candidate: Candidate, service: &'static Service) -> Self {
+    pub fn start(candidate: Candidate, finish: Finish, service: &'static Service) -> Self {
         let lease = CurrentLease::default();
         let ended = CancellationToken::new();
         let current = lease.clone();
@@ -51,7 +53,7 @@ impl Background {
         let ends = ended.clone().drop_guard();
         let task = service.runtime.spawn(async move {
             let _ends = ends;
-            if let Err(error) = lead(&candidate, &current, &asks, service).await {
+            if let Err(error) = lead(&candidate, &finish, &current, &asks, service).await {
                 error!(target: "quorate", %error, "this process does not take part in the election any more");
             }
         });
@@ -82,6 +84,7 @@ impl Background {
 
 async fn lead(
     candidate: &Candidate,
+    finish: &Finish,
     current: &CurrentLease,
     asked: &Notify,
     service: &'static Service,
@@ -90,8 +93,9 @@ async fn lead(
         let won = tokio::select! {
             biased;
             () = service.ending.cancelled() => return Ok(()),
-            won = candidate.campaign(None) => won,
+            won = finish.guard(candidate.campaign(None)) => won,
         };
+        let Some(won) = won else { return Ok(()) };
         let leadership = match won.map_err(|refused| refused.error) {
             Err(Error::StillHeld { .. }) => {
                 sleep(STILL_HELD_RETRY).await;
@@ -104,9 +108,13 @@ async fn lead(
             won => won?,
         };
 
-        *current.get() = Some(Lease::for_election(leadership.clone(), service));
+        *current.get() = Some(finish.lease(leadership.clone(), service));
         let reason = leadership.wait().await;
         drop(leadership);
+        if finish.is_requested() {
+            // The lease stays held until `stop` reports that the work has stopped.
+            return Ok(());
+        }
         // The program has not reported that its work has stopped, so do not release the lease early.
         let lease = current.get().take();
         if let Some(lease) = lease {

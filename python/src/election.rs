@@ -10,11 +10,12 @@ use pyo3::prelude::*;
 use quorate::{Error, Leadership, NotAcquired, Observer};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
-use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio_util::sync::DropGuard;
 
 use crate::background::Background;
 use crate::errors;
 use crate::events::Events;
+use crate::finish::Finish;
 use crate::lease::Lease;
 use crate::pending::Pending;
 use crate::process_local::PerProcess;
@@ -36,8 +37,7 @@ pub struct Election {
     settings: Settings,
     candidate: PerProcess<Candidate>,
     background: PerProcess<Background>,
-    /// Cancelled when the loops over the election have to end.
-    loops_ended: PerProcess<CancellationToken>,
+    finish: PerProcess<Finish>,
 }
 
 /// This process's candidate in an election. The candidate ends when its last clone is dropped, or when the
@@ -108,13 +108,13 @@ impl Election {
             settings,
             candidate: PerProcess::new(),
             background: PerProcess::new(),
-            loops_ended: PerProcess::new(),
+            finish: PerProcess::new(),
         }
     }
 
-    fn loops_ended(&self) -> CancellationToken {
-        let Ok(ended) = self.loops_ended.get(|| Ok::<_, Infallible>(CancellationToken::new()));
-        ended
+    fn finish_state(&self) -> Finish {
+        let Ok(finish) = self.finish.get(|| Ok::<_, Infallible>(Finish::default()));
+        finish
     }
 
     fn candidate(&self, py: Python<'_>) -> PyResult<Candidate> {
@@ -137,7 +137,7 @@ impl Election {
 
 #[pymethods]
 impl Election {
-    /// Starts to campaign. The result is a `Lease`.
+    /// Starts to campaign. The result is a `Lease`, or `None` after `finish`.
     fn campaign(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
         let candidate = self.candidate(py)?;
         let service = Service::current()?;
@@ -145,46 +145,42 @@ impl Election {
         let wait = wait.map(Duration::from_millis);
         let longest_try = self.settings.ttl() / 4;
         let campaign = async move {
-            let won = match wait {
+            match wait {
                 None => candidate.campaign(None).await,
                 Some(limit) => {
                     let longest = if limit.is_zero() { longest_try } else { limit } + TIMEOUT_MARGIN;
                     let ended = timeout(longest, candidate.campaign(wait)).await;
                     ended.unwrap_or_else(|_| Err(candidate.timeout_error(limit).into()))
                 }
-            };
-            won.map(|leadership| Lease::for_election(leadership, service))
+            }
         };
-        Pending::begin(campaign, Lease::convert_result)
-    }
-
-    /// Starts the campaign of a loop. The result is a `Lease`, or `None` after `end_loops`.
-    fn next(&self, py: Python<'_>) -> PyResult<Pending> {
-        let candidate = self.candidate(py)?;
-        let service = Service::current()?;
-        let ended = self.loops_ended();
+        let finish = self.finish_state();
         let campaign = async move {
-            let won = ended.run_until_cancelled(candidate.campaign(None)).await?;
-            Some(won.map(|leadership| Lease::for_election(leadership, service)))
+            let won = finish.guard(campaign).await?;
+            Some(won.map(|leadership| finish.lease(leadership, service)))
         };
         Pending::begin(campaign, |py, won| {
             won.map_or_else(|| Ok(py.None()), |won| Lease::convert_result(py, won))
         })
     }
 
-    /// Ends the present and all later campaigns of `next`.
-    fn end_loops(&self) {
-        self.loops_ended().cancel();
+    /// Tells the work to stop, and ends the present and all later campaigns. Releases nothing.
+    fn finish(&self) {
+        self.finish_state().request();
     }
 
     /// Starts to campaign in the background, for work that runs elsewhere in the program.
     fn start(&self, py: Python<'_>) -> PyResult<()> {
         let candidate = self.candidate(py)?;
         let service = Service::current()?;
-        if self.background.existing().is_some_and(|background| background.has_ended()) {
+        let finish = self.finish_state();
+        // After `finish`, a task that has ended may still hold the lease of running work.
+        if !finish.is_requested()
+            && self.background.existing().is_some_and(|background| background.has_ended())
+        {
             self.background.take();
         }
-        self.background.get(|| Ok(Background::start(candidate, service))).map(drop)
+        self.background.get(|| Ok(Background::start(candidate, finish, service))).map(drop)
     }
 
     /// The leadership of the background campaign, as long as its work may continue.

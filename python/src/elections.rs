@@ -146,11 +146,19 @@ impl Elections {
         Pending::begin(events, |py, events| events.map(Events::new).into_py_any(py))
     }
 
+    /// Tells all work to stop, and ends the campaigns. Each election is handed over when the program releases
+    /// its leadership.
+    fn finish(&self) {
+        if let Some(running) = self.running.get() {
+            running.stopping.token().cancel();
+        }
+    }
+
     /// Hands all elections over, and waits for at most a TTL until the program has released its leaderships. `None` in
     /// a child of a fork, which may leave a block that its parent entered.
     fn stop(&self) -> PyResult<Option<Pending>> {
         let Some(running) = self.running.get() else { return Ok(None) };
-        running.stopping.token().cancel();
+        self.finish();
         let ended = running.ended.clone();
         let ttl = running.ttl;
         let stop = async move {

@@ -2,7 +2,7 @@
 
 use std::ptr;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -54,6 +54,10 @@ pub struct Lease {
     slot: usize,
 }
 
+/// A reference that does not keep a lease from being released.
+#[derive(Default)]
+pub struct WeakLease(Weak<Shared>);
+
 /// The state that all handles of a lease share. Dropping the state releases the lease.
 pub struct Shared {
     held: Mutex<Option<Held>>,
@@ -68,6 +72,15 @@ struct Held {
     hold: Option<Hold>,
     /// The task of `release_after`, which releases the lease after a delay.
     timer: Option<AbortOnDropHandle<()>>,
+}
+
+impl WeakLease {
+    /// Tells the work to stop, and keeps the lease until it is released.
+    pub fn give_up(&self) {
+        if let Some(shared) = self.0.upgrade() {
+            shared.read_leaderships(Leaderships::give_up);
+        }
+    }
 }
 
 impl Held {
@@ -176,6 +189,10 @@ impl Lease {
         lease.into_py_any(py)
     }
 
+    pub fn downgrade(&self) -> WeakLease {
+        WeakLease(self.shared.get().map_or_default(Arc::downgrade))
+    }
+
     fn shared(&self, py: Python<'_>) -> PyResult<&Arc<Shared>> {
         self.shared.get().ok_or_else(|| errors::forked(py))
     }
@@ -259,11 +276,6 @@ impl Lease {
     /// For how many seconds no other process can hold the lease.
     fn remaining(&self) -> f64 {
         self.read_leaderships(Leaderships::remaining).as_secs_f64()
-    }
-
-    /// Tells the work to stop, and keeps the lease until it is released.
-    fn give_up(&self) {
-        self.read_leaderships(Leaderships::give_up);
     }
 
     /// Starts the election's `heartbeat_timeout` anew.

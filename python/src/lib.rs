@@ -17,6 +17,7 @@ mod election;
 mod elections;
 mod errors;
 mod events;
+mod finish;
 mod hold;
 mod inbox;
 mod leaderships;

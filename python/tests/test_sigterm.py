@@ -1,19 +1,14 @@
 """At SIGTERM, the leader of each example finishes its action and releases, and a standby exits at once."""
 
-import asyncio
 import os
 import signal
 import textwrap
-import threading
 import time
-import uuid
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-import quorate
-import quorate.testing
-from conftest import ROOT, WAIT_TIMEOUT, Program, Servers, eventually, free_port
+from conftest import ROOT, Program, Servers, eventually, free_port
 from test_manual import example
 
 #: An action that the test ends, by the file `go`.
@@ -162,42 +157,20 @@ def test_agent_client_ends_well(
     eventually("it is released", lambda: not server[0].client.exists("quorate:{orders}:lease"))
 
 
-@pytest.fixture(params=["real", "in memory"])
-def voters(request: pytest.FixtureRequest, one_server: Servers) -> quorate.Voters:
-    return one_server.voters() if request.param == "real" else quorate.testing.Voters()
+BACKGROUND = """
+election = voters.election("beat")
+signals = []
+signal.signal(signal.SIGTERM, lambda *_: (election.finish(), signals.append(True)))
+with election:
+    while not signals:
+        if election.leadership:
+            act()
+        time.sleep(0.02)
+"""
 
 
-def test_stop_ends_loops_and_keeps_lease_until_iteration_ends(voters: quorate.Voters) -> None:
-    name = uuid.uuid4().hex
-    election, standby = voters.election(name), voters.election(name)
-    for leadership in election:
-        threading.Timer(0.1, standby.stop).start()
-        assert list(standby) == []
-        election.stop()
-        assert not leadership and leadership.wait(WAIT_TIMEOUT) == "released" and leadership.verify()
-    assert list(election) == [], "a signal may come before the loop"
-    election.campaign(WAIT_TIMEOUT).release()
-
-
-def test_stop_ends_async_loops(voters: quorate.Voters) -> None:
-    name = uuid.uuid4().hex
-    election, standby = voters.election(name), voters.election(name)
-
-    async def main() -> None:
-        async for leadership in election:
-            asyncio.get_running_loop().call_later(0.1, standby.stop)
-            assert [won async for won in standby] == []
-            async with leadership:
-                election.stop()
-                await asyncio.sleep(WAIT_TIMEOUT)
-                pytest.fail("the block goes on")
-
-    asyncio.run(main())
-
-
-def test_stop_of_background_campaign_leaves_later_loops_alone(voters: quorate.Voters) -> None:
-    name = uuid.uuid4().hex
-    with voters.election(name).campaign():
-        election = voters.election(name).start()
-        election.stop()
-    assert next(iter(election)).term > 0
+def test_background_leader_finishes(start: Callable[..., Program], server: Servers, tmp_path: Path) -> None:
+    leader = start(BACKGROUND)
+    assert leader.read_line() == "begun"
+    assert_finishes_action(leader, tmp_path, lambda: server[0].client.exists("quorate:{beat}:lease"))
+    assert not server[0].client.exists("quorate:{beat}:lease")

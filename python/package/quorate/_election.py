@@ -13,7 +13,7 @@ from . import _deadlocks, _ending, _green, _native
 from ._lease import AsyncLease, Lease
 from ._observing import Events, Leader
 from ._waiting import LOGGER, Duration, await_result, block_on, optional_milliseconds
-from .errors import StillHeldError
+from .errors import QuorateError, StillHeldError
 
 if TYPE_CHECKING:
     from ._native import Pending
@@ -25,7 +25,7 @@ class Election(_native.CandidateBlock):
     Iterate over it with `for` or `async for`. Each iteration starts when this process is elected,
     and yields the leadership as a `Lease` or an `AsyncLease`. The leadership is released when the
     iteration ends for any reason. To end the loop after the running action, as at SIGTERM, call
-    `stop()`.
+    `finish()`.
 
     If a framework owns the main loop, call `start()` to campaign in the background, and check
     `leadership` before each operation.
@@ -44,7 +44,6 @@ class Election(_native.CandidateBlock):
         self._last_lease: tuple[weakref.ref[Lease], _native.Lease] | None = None
         # The PID that called `start`, or that of a forked child that has already logged its warning.
         self._started_pid: int | None = None
-        self._loops = _Loops()
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if election:` would otherwise do the work on every host."""
@@ -63,16 +62,19 @@ class Election(_native.CandidateBlock):
         Raises:
             NotAcquiredError: The timeout expired. A `TakenError` names the current leader.
             StillHeldError: The previous leadership has not been released.
+            QuorateError: `finish()` was called before or during the campaign.
         """
-        limit_ms = optional_milliseconds("wait", wait)
-        self._settle_last_lease()
-        lease = Lease(block_on(self._native.campaign(limit_ms)), self._request)
+        if (lease := self._campaign(wait)) is None:
+            raise QuorateError(
+                f"finish() has ended the campaigns for {self._request.names[0]!r}: create a new election"
+            )
         self._last_lease = weakref.ref(lease), lease._native.clone_handle()
         lease._native.set_needs_release(True)
         return lease
 
-    def _settle_last_lease(self) -> None:
-        """Release the last result of `campaign` if the program has dropped it, or raise if it is still held."""
+    def _campaign(self, wait: Duration | None = None) -> Lease | None:
+        """Return the next leadership, or `None` after `finish()`."""
+        limit_ms = optional_milliseconds("wait", wait)
         if self._last_lease is not None:
             returned, native = self._last_lease
             if returned() is None and native.is_unreleased():
@@ -80,16 +82,13 @@ class Election(_native.CandidateBlock):
             elif native.is_unreleased():
                 # After a heartbeat timeout, the campaign itself would wait for this release.
                 raise StillHeldError(native.term)
+        won = block_on(self._native.campaign(limit_ms))
+        return None if won is None else Lease(won, self._request)
 
     def __iter__(self) -> Iterator[Lease]:
-        """Campaign until `stop()`. Yield each leadership, and release it when its iteration ends."""
-        while not self._loops.is_stopped:
-            self._settle_last_lease()
-            if (native := block_on(self._native.next())) is None:
-                return
-            lease = Lease(native, self._request)
+        """Campaign until `finish()`. Yield each leadership, and release it when its iteration ends."""
+        while (lease := self._campaign()) is not None:
             try:
-                self._loops.begin(lease)
                 # For deadlock detection, the loop body counts as the lease's `with` block.
                 lease._record_hold(sys._getframe())
                 yield lease
@@ -99,8 +98,8 @@ class Election(_native.CandidateBlock):
                 lease.__exit__(None, None, None)
 
     def __aiter__(self) -> AsyncIterator[AsyncLease]:
-        """Campaign until `stop()`, like `__iter__`, and yield each leadership as an `AsyncLease`."""
-        return _AsyncLeaderships(self._native, self._request, self._loops)
+        """Campaign until `finish()`, like `__iter__`, and yield each leadership as an `AsyncLease`."""
+        return _AsyncLeaderships(self._native, self._request)
 
     def leader(self) -> Leader | None:
         """Return the leader as last seen by this process, or `None`.
@@ -129,8 +128,9 @@ class Election(_native.CandidateBlock):
     def start(self) -> Election:
         """Start campaigning in the background, and return this election.
 
-        The candidate campaigns again after each lost leadership, until you call `stop()` or drop
-        this object. A forked child takes part only after it has called `start()` itself.
+        The candidate campaigns again after each lost leadership, until you call `finish()` or
+        `stop()`, or drop this object. A forked child takes part only after it has called `start()`
+        itself.
 
         `with voters.election("beat") as election:` calls `start()` and `stop()` for you. If several
         blocks share the object, the last block to exit stops it.
@@ -159,28 +159,30 @@ class Election(_native.CandidateBlock):
             )
         return None if native is None else Lease(native, self._request)
 
-    def stop(self) -> None:
-        """Stop campaigning. Any thread or signal handler may call this.
+    def finish(self) -> None:
+        """Ask the work to end after its running action, as at SIGTERM, and campaign no more.
 
-        After `start()`, the call ends the background campaign and releases its leadership, so stop
-        your work first.
+        Any thread or signal handler may call this. The call does not block, releases nothing, and
+        cannot be undone.
 
-        Otherwise the call ends the loops over this election, also those that begin later, and does
-        not block. A standby's loop ends at once. A leader's leadership becomes false, and stays held
-        until the iteration ends, so the running action can finish. A task in
-        `async with leadership:` is cancelled, as at any handover. `campaign()` is not affected.
+        The leadership becomes false, and stays held until the work releases it. In a loop, that is at
+        the end of the iteration. After `start()`, it is at `stop()`, and `leadership` is `None`
+        meanwhile. A task in `async with leadership:` is cancelled, as at any handover.
+
+        Loops over the election end, on a standby at once. `campaign()` raises `QuorateError`.
 
         >>> election = voters.election("mailer")
         >>> for leadership in election:
         ...     while leadership:
-        ...         election.stop()                    # as by a handler for SIGTERM
+        ...         election.finish()                  # as by a handler for SIGTERM
         ...         print("finished the action")
         finished the action
         """
-        if (stopping := self._native.stop()) is None:
-            self._loops.stop()
-            self._native.end_loops()
-        self._finish_exit(stopping)
+        self._native.finish()
+
+    def stop(self) -> None:
+        """Stop the background campaign, and release its leadership. Stop your work first."""
+        self._finish_exit(self._native.stop())
 
     def _finish_exit(self, stopping: Pending[None] | None) -> None:
         """Wait for the stop that `stop` or the native `__exit__` has started."""
@@ -189,38 +191,19 @@ class Election(_native.CandidateBlock):
             block_on(stopping)
 
 
-class _Loops:
-    """Passes a stop on to the leadership of a running loop. It needs no lock, which a signal handler could not take."""
-
-    def __init__(self) -> None:
-        self.is_stopped = False
-        self._lease: weakref.ref[Lease | AsyncLease] | None = None
-
-    def begin(self, lease: Lease | AsyncLease) -> None:
-        self._lease = weakref.ref(lease)
-        if self.is_stopped:
-            self.stop()
-
-    def stop(self) -> None:
-        self.is_stopped = True
-        if self._lease is not None and (lease := self._lease()) is not None:
-            lease._native.give_up()
-
-
 class _AsyncLeaderships(AsyncIterator[AsyncLease]):
     """The iterator behind `async for`. An async generator would be finalized late, delaying the release."""
 
-    def __init__(self, native: _native.Election, request: _deadlocks.LeaseRequest, loops: _Loops) -> None:
-        self._native, self._request, self._loops = native, request, loops
+    def __init__(self, native: _native.Election, request: _deadlocks.LeaseRequest) -> None:
+        self._native, self._request = native, request
         self._lease: AsyncLease | None = None
 
     async def __anext__(self) -> AsyncLease:
         if self._lease is not None:
             await self._lease.release()
-        if self._loops.is_stopped or (native := await await_result(self._native.next())) is None:
+        if (native := await await_result(self._native.campaign(None))) is None:
             raise StopAsyncIteration
         self._lease = AsyncLease(native, self._request)
-        self._loops.begin(self._lease)
         return self._lease
 
     def __del__(self) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 from collections.abc import AsyncIterator, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -24,8 +23,8 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
     leaderships are concurrent, so pass each one to a thread or task, which releases it after its
     work has stopped. A leadership becomes false when it must be handed over.
 
-    Exiting a `with` or `async with` block stops the set, as `stop()` does. Only the process that
-    created the set can use it.
+    Exiting a `with` or `async with` block stops the set, as `stop()` does. To end the loop from a
+    signal handler, call `finish()`. Only the process that created the set can use it.
 
     >>> import threading
     >>> def consume(leadership):
@@ -41,8 +40,6 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
     def __init__(self, native: _native.Elections, request: _deadlocks.LeaseRequest) -> None:
         _green.register_log_hub()
         self._native, self._request = native, request
-        # The event loop whose tasks get the leaderships.
-        self._event_loop: asyncio.AbstractEventLoop | None = None
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if elections:` would otherwise do the work on every host."""
@@ -75,7 +72,6 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
 
     async def __anext__(self) -> AsyncLease:
         """Wait for the next leadership. The iteration ends when the set is stopped."""
-        self._event_loop = asyncio.get_running_loop()
         if (native := await await_result(self._native.next(None))) is None:
             raise StopAsyncIteration
         return AsyncLease(_keep_until_released(native), self._request._replace(names=(native.name,)))
@@ -112,19 +108,26 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
         """
         return Events(block_on(self._native.events()), self)
 
+    def finish(self) -> None:
+        """Ask all work to end after its running action, as at SIGTERM, and campaign no more.
+
+        Any thread or signal handler may call this. The call does not block, releases nothing, and
+        cannot be undone.
+
+        A moment later, each leadership becomes false, and loops over the set end. A leadership stays
+        held until the work releases it. A task in `async with leadership:` is cancelled, as at any
+        handover.
+        """
+        self._native.finish()
+
     def stop(self) -> None:
-        """Hand over all elections. Any thread or signal handler may call this.
+        """Hand over all elections. Any thread may call this.
 
         Each leadership becomes false, and loops over the set end. The call returns when the program
         has released all leaderships, or after one TTL. Leaderships that it has not released by then
-        stay held. In the event loop of an `async with` or `async for`, the call returns at once, so that
-        the tasks can finish.
+        stay held.
         """
-        stopping = self._native.stop()
-        if stopping is not None and self._event_loop is not None and self._event_loop is asyncio._get_running_loop():
-            stopping.cancel()
-        else:
-            self._finish_exit(stopping)
+        self._finish_exit(self._native.stop())
 
     def __enter__(self) -> Elections:
         """Return the set, which is stopped when the block exits."""
@@ -137,7 +140,6 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
 
     async def __aenter__(self) -> Elections:
         """Return the set, which is stopped when the block exits."""
-        self._event_loop = asyncio.get_running_loop()
         return self
 
     async def __aexit__(self, *error: object) -> None:

@@ -24,12 +24,12 @@ class Election:
         self._background: Pending[Lease] | None = None
         #: Whether the background campaign waits for work that has missed its heartbeat.
         self._awaits_work = False
-        self._are_loops_ended = False
+        self._is_finished = False
 
     def try_acquire(self) -> Lease:
         """Take the lease, or return `NOT_YET` if the name is held. Call this inside `State.change`."""
         lease: Lease = NOT_YET
-        if self.key not in self._state.holders:
+        if self.key not in self._state.holders and not self._is_finished:
             ttl, identity, address = self._settings["ttl"], self._settings["identity"], self._settings["address"]
             self.lease = lease = Lease(self._state, [self.key], ttl, identity, address, owner=self)
             if (timeout := self._settings["heartbeat_timeout"]) is not None:
@@ -42,27 +42,22 @@ class Election:
         """Return whether this candidate has an unreleased leadership, even a lost one."""
         return self.lease is not None and self.lease.is_unreleased()
 
-    def _require_release(self) -> None:
-        if self.lease is not None and self.has_lease():
+    def campaign(self, wait: int | None) -> Pending[Lease | None]:
+        if self.lease is not None and self.has_lease() and not self._is_finished:
             raise StillHeldError(self.lease.term)
-
-    def campaign(self, wait: int | None) -> Pending[Lease]:
-        self._require_release()
 
         def on_timeout() -> Lease:
             if (leader := self.leader()) is not None:
                 raise TakenError(self.key.name, leader[0], leader[2])
             return self.try_acquire()
 
-        return Pending(self._state, self.try_acquire, wait, on_timeout)
+        return Pending(self._state, lambda: None if self._is_finished else self.try_acquire(), wait, on_timeout)
 
-    def next(self) -> Pending[Lease | None]:
-        self._require_release()
-        return Pending(self._state, lambda: None if self._are_loops_ended else self.try_acquire())
-
-    def end_loops(self) -> None:
+    def finish(self) -> None:
         with self._state.change():
-            self._are_loops_ended = True
+            self._is_finished = True
+            if self.lease is not None:
+                self.lease.stop_work("released")
 
     def start(self) -> None:
         with self._state.change():
@@ -88,7 +83,7 @@ class Election:
                 return None
             self._state.observers.remove(self._campaign_again)
             background.cancel()
-        return self._state.done(None) if self.lease is None else self.lease.release()
+        return None if self.lease is None else self.lease.release()
 
     def leader(self) -> LeaderFields | None:
         lease = self._state.holders.get(self.key)
@@ -176,12 +171,15 @@ class Elections:
     def _has_ended(self) -> bool:
         return self._is_stopped and not any(election.has_lease() for election in self._elections.values())
 
-    def stop(self) -> Pending[None]:
+    def finish(self) -> None:
         with self._state.change():
             self._is_stopped = True
             for election in self._elections.values():
                 if election.lease is not None:
                     election.lease.stop_work("released")
+
+    def stop(self) -> Pending[None]:
+        self.finish()
         return Pending(self._state, lambda: None if self._has_ended() else NOT_YET, self._ttl)
 
 

@@ -235,10 +235,6 @@ class Lease:
                 if time.monotonic() >= self._until:
                     self.stop_work("no-heartbeat")
 
-    def give_up(self) -> None:
-        with self._state.change():
-            self.stop_work("released")
-
     def stop_work(self, reason: str) -> None:
         self.reason = self.reason or reason
 
