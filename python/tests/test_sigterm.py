@@ -117,16 +117,33 @@ def handles_sigterm(program: Program) -> bool:
     return bool(int(caught, 16) >> (signal.SIGTERM - 1) & 1)
 
 
+def django_command() -> str:
+    code = recipe("billing/management/commands/send_invoices.py", ('self.stdout.write(f"sending', 'act(f"'))
+    return (
+        code
+        + """
+import django.core.management
+settings.configure(REDIS_URL=os.environ["REDIS_URL"], HOLD_AT_LEAST=1)
+django.setup()
+"""
+    )
+
+
 @pytest.mark.parametrize("which", ["manual", "django"])
-def test_job_example_finishes(which: str, start: Callable[..., Program], tmp_path: Path) -> None:
+def test_job_example_finishes_and_restores_handler(which: str, start: Callable[..., Program], tmp_path: Path) -> None:
     if which == "manual":
         code = replaced(example("Run a job once"), ("hold_at_least=30", "hold_at_least=1"))
     else:
-        code = recipe("billing/management/commands/send_invoices.py", ('self.stdout.write(f"sending', 'act(f"'))
-        code += 'settings.configure(REDIS_URL=os.environ["REDIS_URL"], HOLD_AT_LEAST=1)\nCommand().handle()'
-    job = start(code)
+        code = django_command() + 'Command().run_from_argv(["manage.py", "send_invoices"])'
+    job = start(code + "\nassert signal.getsignal(signal.SIGTERM) == signal.SIG_DFL")
     assert job.read_line() == "begun"
     assert_finishes_action(job, tmp_path)
+
+
+def test_django_command_runs_in_any_thread(start: Callable[..., Program], tmp_path: Path) -> None:
+    (tmp_path / "go").touch()
+    call = "import threading; threading.Thread(target=django.core.management.call_command, args=[Command()]).start()"
+    assert start(django_command() + call).wait_for_exit() == (0, "begun\nfinished\n")
 
 
 def test_sidecar_worker_finishes(start: Callable[..., Program], tmp_path: Path) -> None:
