@@ -122,8 +122,12 @@ class _GeventInbox(Inbox):
                 self._watcher.stop()
 
     def _on_readable(self) -> None:
-        if not self.dispatch():
-            self._watcher.stop()
+        try:
+            if not self.dispatch():
+                self._watcher.stop()
+        except BaseException:
+            # gevent would stop the watcher for an error of its callback, although other greenlets still wait.
+            self._hub.handle_error(self, *sys.exc_info())
 
 
 class _EventletInbox(Inbox):
@@ -150,7 +154,7 @@ class _EventletInbox(Inbox):
 
     def wait(self, pending: Pending[Any]) -> None:
         ended = sys.modules["eventlet.event"].Event()
-        key = self.watch(pending, ended.send)
+        key = self.watch(pending, lambda: ended.ready() or ended.send())
         try:
             _wait_until_deadline("eventlet", ended.wait, pending)
         finally:
@@ -158,11 +162,16 @@ class _EventletInbox(Inbox):
 
     def _serve(self, descriptor: int) -> None:
         eventlet = sys.modules["eventlet"]
-        while self.dispatch():
-            while self._calls:
-                # Each callback gets its own greenlet, because a log handler may block.
-                eventlet.spawn_n(self._calls.popleft())
-            eventlet.hubs.trampoline(descriptor, read=True)
+        try:
+            while self.dispatch():
+                while self._calls:
+                    # Each callback gets its own greenlet, because a log handler may block.
+                    eventlet.spawn_n(self._calls.popleft())
+                eventlet.hubs.trampoline(descriptor, read=True)
+        except KeyboardInterrupt, SystemExit:
+            # The error ends this greenlet, but the program may go on.
+            eventlet.spawn_n(self._serve, descriptor)
+            raise
 
 
 def _is_main_thread() -> bool:

@@ -27,7 +27,10 @@ class Inbox(_native.Inbox):
         self._watched: dict[int, tuple[Pending[Any], Callable[[], object]]] = {}
 
     def watch(self, pending: Pending[Any], callback: Callable[[], object]) -> int:
-        """Have the loop call `callback` once the operation has ended. Return the key for `forget`."""
+        """Have the loop call `callback` once the operation has ended. Return the key for `forget`.
+
+        The callback must tolerate a second call, which follows if `dispatch` is interrupted.
+        """
         key = next(self._keys)
         self._watched[key] = pending, callback
         try:
@@ -42,9 +45,15 @@ class Inbox(_native.Inbox):
 
     def dispatch(self) -> bool:
         """Call back for each operation that has ended. Return False in a forked child, which has to stop polling."""
-        keys = self.take()
-        for key in keys or ():
-            self._call_back(key)
+        try:
+            keys = self.take()
+            for key in keys or ():
+                self._call_back(key)
+        except BaseException:
+            # A signal handler may raise anywhere, even before `keys` is set. Each ended operation reports again.
+            for key, (pending, _) in list(self._watched.items()):
+                pending.then(self, key)
+            raise
         return keys is not None
 
     def _call_back(self, key: int) -> None:

@@ -402,7 +402,7 @@ class AsyncLease(_AnyLease):
 
     def _cancel(self) -> None:
         # The body may release the lease itself, and then continue.
-        if self._task is None or self._task.done() or not self._native.is_unreleased():
+        if self._has_cancelled or self._task is None or self._task.done() or not self._native.is_unreleased():
             return
         self._warn_of_stop()
         self._has_cancelled = True

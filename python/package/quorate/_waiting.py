@@ -128,5 +128,6 @@ class CompletionWatch:
 
     def _call_back(self) -> None:
         if (callback := self._callback) is not None:
-            self._callback = None
+            # A callback that a signal handler interrupts has to run again.
             callback()
+            self._callback = None
