@@ -304,6 +304,85 @@ run(main())
     assert output_of(code) == "cancelled\n"
 
 
+@pytest.mark.parametrize("kind", LOOPS)
+@pytest.mark.parametrize(("pause", "steps"), [(0, {"asyncio": 1, "uvloop": 0}), (1e-9, {"asyncio": 0, "uvloop": 0})])
+def test_steps_after_a_lease_has_ended_in_blocking_work(
+    kind: str, pause: float, steps: dict[str, int], output_of: Output
+) -> None:
+    code = f"""
+import logging
+logging.disable()
+async def main():
+    steps = 0
+    election = voters.election(name, ttl=600)
+    leaderships = aiter(election)
+    async with await anext(leaderships):
+        await asyncio.sleep(0.1)
+        election.finish()
+        time.sleep(1)
+        while True:
+            await asyncio.sleep({pause})
+            steps += 1
+    print(steps)
+run(main())
+"""
+    assert int(output_of(code)) == steps[kind]
+
+
+#: Raises `SystemExit` once, as a signal handler would, when the given function of the package is called or returns.
+INTERRUPT = """
+def interrupt_at(event, function):
+    def profile(frame, seen, argument):
+        called = argument.__name__ if seen.startswith("c_") else frame.f_code.co_name
+        if (seen, called) == (event, function) and "quorate" in frame.f_code.co_filename:
+            raise SystemExit
+    sys.setprofile(profile)
+"""
+
+
+@pytest.mark.parametrize("kind", LOOPS)
+@pytest.mark.parametrize("moment", [("c_return", "take"), ("call", "_call_back"), ("c_call", "set_result")], ids=str)
+def test_interrupted_loop_loses_no_wakeup(kind: str, moment: tuple[str, str], output_of: Output) -> None:
+    code = f"""
+async def wait():
+    lease = await lock
+    async def waiter():
+        return await lease.wait(0.2)
+    waiters = [asyncio.create_task(waiter()) for _ in range(3)]
+    await asyncio.sleep(0)
+    time.sleep(1)
+    interrupt_at(*{moment})
+    print(await asyncio.wait_for(asyncio.gather(*waiters), 10))
+    await lease.release()
+loop = new_event_loop()
+task = loop.create_task(wait())
+try:
+    loop.run_until_complete(task)
+except SystemExit:
+    print("interrupted")
+loop.run_until_complete(task)
+"""
+    assert output_of(INTERRUPT + code) == "interrupted\n[None, None, None]\n"
+
+
+@pytest.mark.parametrize("kind", PRELUDES)
+def test_interrupted_hub_loses_no_wakeup(kind: str, output_of: Output) -> None:
+    code = """
+import ctypes
+with lock as lease:
+    waiters = [spawn(lease.wait, 0.2) for _ in range(3)]
+    sleep(0)
+    ctypes.CDLL(None).sleep(1)
+    interrupt_at("call", "_call_back")
+    try:
+        sleep(10)
+    except SystemExit:
+        print("interrupted")
+    print([join(waiter) for waiter in waiters])
+"""
+    assert output_of(INTERRUPT + code).startswith("interrupted\n[None, None, None]\n")
+
+
 @pytest.mark.parametrize("kind", PRELUDES)
 def test_greenlets_share_one_pipe_and_leak_no_lock(kind: str, output_of: Output) -> None:
     code = """

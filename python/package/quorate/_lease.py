@@ -289,8 +289,8 @@ class AsyncLease(_AnyLease):
     `LeaseLostError`. The block of a leadership exits without an error.
 
     The cancellation can come too late. If the process gets very little CPU time, or its event loop
-    is blocked, the task can run up to its next `await` after the lease has ended. So check
-    `if lease:` before each action, and send `term` with each write.
+    is blocked, the task can run up to its next `await` after the lease has ended, and may pass one
+    `await asyncio.sleep(0)`. So check `if lease:` before each action, and send `term` with each write.
     """
 
     _task: asyncio.Task[object] | None = None
