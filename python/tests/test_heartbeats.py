@@ -158,14 +158,17 @@ def test_work_that_hangs_after_a_request_to_stop_is_churn(
 
 
 def test_status_shows_candidates_whose_work_hangs(three_servers: Servers, prefix: str, cli: Cli) -> None:
+    # Without a leader, `status` finds the candidates of a set only by all of its names.
+    names = "--election=shard-0", "--election=shard-1"
     voters = three_servers.voters()
     with (
         voters.elections(["shard-0", "shard-1"], key_prefix=prefix, **WATCHED) as shards,
-        next(shards),
+        next(shards) as hung,
         voters.election("orders", key_prefix=prefix, **WATCHED).campaign(),
     ):
         eventually("the election", lambda: "has not returned yet" in cli("status", "--election=orders"))
-        eventually("the set asks for no share", lambda: "hangs in one" in cli("status", "--election=shard-0"))
+        eventually("its lease is released", lambda: "nobody holds" in cli("status", f"--election={hung.name}"))
+        eventually("the set asks for no share", lambda: "hangs in one" in cli("status", *names))
 
 
 def test_heartbeat_in_forked_child_raises(run_python: Callable[..., Program], one_server: Servers, name: str) -> None:
