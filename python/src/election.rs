@@ -8,6 +8,7 @@ use std::time::Duration;
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
 use quorate::{Error, Leadership, NotAcquired, Observer};
+use quorate_api::hosting::Explainer;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tokio_util::sync::DropGuard;
@@ -47,12 +48,14 @@ pub struct Candidate {
     /// The library's election, or `None` once the candidate is shutting down.
     election: Arc<Mutex<Option<quorate::Election>>>,
     observer: Observer,
+    explainer: Explainer,
     ending: Arc<DropGuard>,
 }
 
 impl Candidate {
     fn new(election: quorate::Election, service: &Service) -> Self {
         let observer = election.observer();
+        let explainer = Explainer::of(&election);
         let ending = service.candidate_token();
         let election = Arc::new(Mutex::new(Some(election)));
         let last = Arc::clone(&election);
@@ -64,7 +67,7 @@ impl Candidate {
                 election.end().await;
             }
         });
-        Self { election, observer, ending: Arc::new(ending.drop_guard()) }
+        Self { election, observer, explainer, ending: Arc::new(ending.drop_guard()) }
     }
 
     /// Campaigns for at most `wait`. Never returns if the program exits meanwhile, because a daemon thread
@@ -88,15 +91,9 @@ impl Candidate {
 
     /// The error for a campaign that timed out because another thread was using this candidate for the whole
     /// wait.
-    fn timeout_error(&self, waited: Duration) -> Error {
-        let status = self.observer.status();
-        let lock = status.election;
-        let holder = status.leader.map(Box::new);
-        if status.voter.iter().any(|voter| voter.holds_leader) {
-            Error::Locked { lock, holder }
-        } else {
-            Error::Undecided { lock, waited, holder }
-        }
+    fn timeout_error(&self, waited: Duration) -> NotAcquired {
+        let undecided = || Error::Undecided { lock: self.observer.status().election, waited, holder: None };
+        self.explainer.explain(waited).unwrap_or_else(|| undecided().into())
     }
 }
 
@@ -150,7 +147,7 @@ impl Election {
                 Some(limit) => {
                     let longest = if limit.is_zero() { longest_try } else { limit } + TIMEOUT_MARGIN;
                     let ended = timeout(longest, candidate.campaign(wait)).await;
-                    ended.unwrap_or_else(|_| Err(candidate.timeout_error(limit).into()))
+                    ended.unwrap_or_else(|_| Err(candidate.timeout_error(limit)))
                 }
             }
         };

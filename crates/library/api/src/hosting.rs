@@ -2,7 +2,7 @@
 //! leaderships whose work runs in another process or in Python. The crate `quorate` exports nothing of this
 //! module.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use quorate_host::clock;
@@ -34,6 +34,11 @@ pub struct LeadershipView {
     term: Term,
 }
 
+/// Tells why a candidate does not lead, even while another task campaigns with it. Does not keep the candidate
+/// alive.
+#[derive(Clone)]
+pub struct Explainer(Weak<SharedElection>);
+
 /// A cause of [`Error::VotersMissing`] that waiting does not cure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outage {
@@ -41,6 +46,20 @@ pub enum Outage {
     Mismatch,
     /// Each missing voter is down, or refuses the login.
     Refused,
+}
+
+impl Explainer {
+    /// Creates an explainer for `election`.
+    #[must_use]
+    pub fn of(election: &Election) -> Self {
+        Self(election.downgrade())
+    }
+
+    /// The error of a campaign that gives up now, after `waited`. `None` if the candidate has ended.
+    #[must_use]
+    pub fn explain(&self, waited: Duration) -> Option<NotAcquired> {
+        Some(self.0.upgrade()?.explain_not_acquired(waited))
+    }
 }
 
 impl Outage {
