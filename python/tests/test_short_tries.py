@@ -117,6 +117,30 @@ def test_campaign_behind_another_thread_names_expired_holder(one_server: Servers
     assert [(type(error), getattr(error, "holder", None)) for error in errors] == [(quorate.UndecidedError, "job")] * 2
 
 
+def test_campaign_behind_another_thread_blames_no_holder_for_outage(new_servers: Callable[..., Servers]) -> None:
+    servers = new_servers(1)
+    election = servers.voters().election("silent", ttl=TTL)
+    with servers.voters().election("silent", ttl=TTL).campaign(), ThreadPoolExecutor() as threads:
+        eventually("the leader is seen", election.leader)
+        first = threads.submit(election.campaign, wait=6)
+        time.sleep(1)
+        servers[0].stop()
+        errors = [threads.submit(election.campaign, wait=4).exception(), first.exception()]
+    assert [type(error) for error in errors] == [quorate.VotersMissingError] * 2
+
+
+def test_retry_in_is_that_of_the_first_slot_to_be_free(one_server: Servers, run_python: Run) -> None:
+    holders = []
+    for ttl in 600, TTL:
+        holders.append(start(run_python, one_server, "slots", 60, JOB_ON_OTHER_HOST, ttl=ttl, limit=2))
+        eventually("it holds", lambda: len(one_server[0].client.keys("quorate:{slots*}:lease")) == len(holders))
+    for holder in holders:
+        crash(holder)
+    one_server[0].client.delete(*one_server[0].client.keys("quorate:{slots*}:lease"))
+    refused = outcome(start(run_python, one_server, "slots", wait=0, ttl=TTL, limit=2))
+    assert refused["error"] == "UndecidedError" and refused["retry_in"] < TTL + 1, refused
+
+
 def test_forced_wait_is_logged_once_by_default(new_servers: Callable[..., Servers], run_python: Run) -> None:
     servers = new_servers(1)
     servers[0].client.flushall()

@@ -111,9 +111,16 @@ impl LockBuilder {
     fn combine_refusals(&self, refusals: Vec<NotAcquired>) -> Result<NotAcquired, Error> {
         let retry_in = refusals.iter().filter_map(|refused| refused.retry_in).min();
         let mut holders = Vec::new();
-        for refused in refusals {
-            let Error::Locked { holder, .. } = refused.error else { return Ok(refused) };
-            holders.push(holder.map(|holder| *holder));
+        for mut refused in refusals {
+            match refused.error {
+                Error::Locked { holder, .. } => holders.push(holder.map(|holder| *holder)),
+                Error::Undecided { holder: Some(ref mut holder), .. } => {
+                    // Another slot may be free sooner. The error's text shows the holder's time.
+                    holder.retry_in = retry_in;
+                    return Ok(NotAcquired { retry_in, ..refused });
+                }
+                _ => return Ok(refused),
+            }
         }
         let lock = self.candidate.lock_name()?;
         Ok(NotAcquired { retry_in, ..NotAcquired::from(Error::AllLocked { lock, holders }) })
