@@ -6,6 +6,7 @@ import textwrap
 import time
 from collections.abc import Callable
 from pathlib import Path
+from socket import create_server
 
 import pytest
 from conftest import ROOT, Program, Servers, eventually, free_port
@@ -129,15 +130,28 @@ django.setup()
     )
 
 
+def job_example(which: str) -> str:
+    if which == "django":
+        return django_command() + 'Command().run_from_argv(["manage.py", "send_invoices"])'
+    code = replaced(example("Run a job once"), ("hold_at_least=30", "hold_at_least=1"))
+    return code + "\nassert signal.getsignal(signal.SIGTERM) == signal.SIG_DFL"
+
+
 @pytest.mark.parametrize("which", ["manual", "django"])
-def test_job_example_finishes_and_restores_handler(which: str, start: Callable[..., Program], tmp_path: Path) -> None:
-    if which == "manual":
-        code = replaced(example("Run a job once"), ("hold_at_least=30", "hold_at_least=1"))
-    else:
-        code = django_command() + 'Command().run_from_argv(["manage.py", "send_invoices"])'
-    job = start(code + "\nassert signal.getsignal(signal.SIGTERM) == signal.SIG_DFL")
+def test_job_example_finishes(which: str, start: Callable[..., Program], tmp_path: Path) -> None:
+    job = start(job_example(which))
     assert job.read_line() == "begun"
     assert_finishes_action(job, tmp_path)
+
+
+@pytest.mark.parametrize("which", ["manual", "django"])
+def test_job_example_ends_at_once_while_it_waits(which: str, start: Callable[..., Program]) -> None:
+    with create_server(("127.0.0.1", 0)) as silent:
+        silent.settimeout(30)
+        job = start(job_example(which), REDIS_URL=f"redis://127.0.0.1:{silent.getsockname()[1]}")
+        with silent.accept()[0]:
+            job.terminate()
+            assert job.wait_for_exit()[0] == -signal.SIGTERM
 
 
 def test_django_command_runs_in_any_thread(start: Callable[..., Program], tmp_path: Path) -> None:

@@ -14,14 +14,12 @@ from django.core.management.base import BaseCommand
 
 class Command(BaseCommand):
     help = "Sends the invoices of the night, on one host."
+    owns_process = False
 
     def run_from_argv(self, argv):
-        # SIGTERM lets the job finish. `call_command` skips this method, so its caller keeps its own handler.
-        handler = signal.signal(signal.SIGTERM, lambda *_: None)
-        try:
-            super().run_from_argv(argv)
-        finally:
-            signal.signal(signal.SIGTERM, handler)
+        # `call_command` skips this method, so its caller keeps its own handler for SIGTERM.
+        self.owns_process = True
+        super().run_from_argv(argv)
 
     def handle(self, *args, **options):
         # `wait` covers the 10 s TTL of a host that crashed with the lock. `hold_at_least` keeps the lock until cron has
@@ -30,6 +28,8 @@ class Command(BaseCommand):
         lock = quorate.Voters(settings.REDIS_URL).lock("send-invoices", wait=15, only_if_free=True, hold_at_least=hold)
         try:
             with lock as lease:
+                if self.owns_process:
+                    signal.signal(signal.SIGTERM, lambda *_: None)  # from here on, SIGTERM lets the job finish
                 self.stdout.write(f"sending in term {lease.term}")
         except quorate.TakenError as error:
             self.stdout.write(f"left to another host: {error.holder}")
