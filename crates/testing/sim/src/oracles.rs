@@ -134,14 +134,20 @@ pub struct Verdict {
 }
 
 impl Verdict {
+    /// Asks only whether holders have overlapped, and whether they were promised too much.
+    pub(crate) fn of_safety(history: &History) -> Self {
+        let mut verdict = Self::default();
+        safety::one_holder(history, &mut verdict);
+        safety::validity(history, &mut verdict);
+        verdict
+    }
+
     /// Asks all oracles.
     #[must_use]
     pub fn of(history: &History) -> Self {
-        let mut verdict = Self::default();
-        safety::one_holder(history, &mut verdict);
+        let mut verdict = Self::of_safety(history);
         moves::one_server(history, &mut verdict);
         moves::largest_term(history, &mut verdict);
-        safety::validity(history, &mut verdict);
         shown::samples(history, &mut verdict);
         safety::pauses(history, &mut verdict);
         jobs::run_once(history, &mut verdict);

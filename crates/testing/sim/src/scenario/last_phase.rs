@@ -20,7 +20,7 @@ use tokio::time::sleep;
 use tracing::info;
 
 use crate::history::{CommandKind, History, Tenure};
-use crate::oracles::{FAILOVER_LIMIT, MAX_REJOIN_TIME, RECONNECT_TIME, VOTER_CHANGE_LIMIT};
+use crate::oracles::{FAILOVER_LIMIT, MAX_REJOIN_TIME, RECONNECT_TIME, VOTER_CHANGE_LIMIT, Verdict};
 use crate::process::Process;
 use crate::time;
 use crate::workloads::rollouts::Deployment;
@@ -32,6 +32,8 @@ const RECOVERY_TIME: Duration = RECONNECT_TIME.saturating_add(MAX_REJOIN_TIME).s
 /// The operator's try of `change-voters` from before the repair fails after 30 s, and the next one begins
 /// within 30 s.
 const VOTER_CHANGE_RETRY_TIME: Duration = Duration::from_mins(1);
+/// A new process gets a released name within this time. A record that was left unreleased would cost a whole TTL.
+const FREE_NAME_LIMIT: Duration = Duration::from_secs(8);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// What the last phase demands.
@@ -132,6 +134,9 @@ pub(super) async fn run(
         Survivors::Jobs(hosts) => programs::check_job(world, hosts).await?,
         Survivors::Pods(deployment) => programs::check_rollout(world, *deployment).await?,
     }
+    // The oracles have judged the run only up to the repair. They may still excuse what the faults did afterwards.
+    let violations = Verdict::of_safety(&world.snapshot()).violations;
+    Demand::OneHolder.require(violations.is_empty(), || format!("{violations:?}"))?;
     check_newcomers(world, recovered_at).await
 }
 

@@ -23,7 +23,9 @@ const TOMBSTONE_TIME: Duration = Duration::from_mins(15);
 /// Asks all processes to end. They do, and then a majority of the voters has no lease for any name.
 pub(super) async fn end_processes(world: &World) -> Result<(), Unmet> {
     let processes = world.processes();
-    processes.iter().for_each(|process| process.shutdown.cancel());
+    for process in &processes {
+        process.shutdown.cancel();
+    }
     let have_ended = |history: &History| {
         let runs =
             |number| !history.exits.contains_key(&number) && !history.voters_dropped.contains_key(&number);
@@ -62,8 +64,8 @@ pub(super) async fn check(world: &World, recovered_at: Duration) -> Result<(), U
     Demand::NothingLeft.require(leak.is_none(), || format!("a process and its tasks: {leak:?}"))?;
 
     let notes = world.ballot_notes.lock().unwrap();
-    let noted = notes.iter().find(|(_, (process, _))| has_ended_since(process)).map(|(pod, _)| pod);
-    Demand::NothingLeft.require(noted.is_none(), || format!("{noted:?} has a noted ballot"))
+    let pod = notes.iter().find(|(_, (process, _))| has_ended_since(process)).map(|(pod, _)| pod);
+    Demand::NothingLeft.require(pod.is_none(), || format!("{pod:?} has a noted ballot"))
 }
 
 fn require_no_keys(world: &World, is_leftover: impl Fn(&str) -> bool) -> Result<(), Unmet> {

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::elections::{pause_and_resume, switch_over_to_each};
 use super::{
-    CHECK_INTERVAL, Demand, RECOVERY_TIME, Unmet, candidates, next_holder, only_holder, require,
+    CHECK_INTERVAL, Demand, FREE_NAME_LIMIT, Unmet, candidates, next_holder, only_holder, require,
     require_candidates, shut_down, start_newcomer,
 };
 use crate::history::History;
@@ -54,7 +54,7 @@ pub(super) async fn check_newcomers(world: &Arc<World>) -> Result<(), Unmet> {
     };
     for host in 0..2 {
         start(host);
-        Demand::OneHolder.within(world, world.scaled(RECOVERY_TIME), has_members(host + 1)).await?;
+        Demand::OneHolder.within(world, world.scaled(FREE_NAME_LIMIT), has_members(host + 1)).await?;
     }
     check_balance(world, world.scaled(REBALANCE_LIMIT).max(REBALANCE_LIMIT)).await
 }

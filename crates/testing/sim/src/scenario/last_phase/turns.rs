@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Demand, RECOVERY_TIME, Unmet, require};
+use super::{Demand, FREE_NAME_LIMIT, Unmet, require};
 use crate::history::History;
 use crate::time;
 use crate::workloads::locks::{self, Pace};
@@ -51,7 +51,7 @@ pub(super) async fn check_newcomers(world: &Arc<World>) -> Result<(), Unmet> {
         }
     };
     let limit = 2 * distance * ROUND_TRIPS_TO_TURN;
-    for (host, limit) in [(0, world.scaled(RECOVERY_TIME)), (1, limit)] {
+    for (host, limit) in [(0, world.scaled(FREE_NAME_LIMIT)), (1, limit)] {
         world.start(host, |process| locks::short_holder(process, Pace::Steady));
         Demand::Turns.within(world, limit, is_served(host, time::now())).await?;
     }
