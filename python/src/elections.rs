@@ -223,7 +223,7 @@ async fn run_set(
                     {
                         leases.remove(&election);
                     }
-                })
+                });
             }
             Err(Error::Ended { cause }) => {
                 error!(target: "quorate", %cause, "this process does not take part in the elections any more");

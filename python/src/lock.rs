@@ -1,5 +1,7 @@
 //! Converts Python's settings of a lock into the library's builders.
 
+#![expect(clippy::too_many_arguments, reason = "the generated constructor takes each field")]
+
 use std::time::Duration;
 
 use pyo3::prelude::*;

@@ -158,7 +158,7 @@ fn alert_claims_nothing_about_changes_without_cause() {
     assert_all(&release_rules(&[]), &cases);
 }
 
-/// One shard has a name with the special characters of PromQL and of templates.
+/// One shard has a name with the special characters of `PromQL` and of templates.
 #[test]
 fn each_shard_has_its_own_cause() {
     const ODD: &str = r#"x\"} or up{a="%d {{ . }} ü'"#;

@@ -355,7 +355,7 @@ impl Election {
             // Work that hangs keeps the election's shared state, whose drop would begin the shutdown.
             slot.wait_for(SlotState::is_revoked).await;
             shutdown.cancel();
-            pending().await
+            pending::<()>().await;
         };
         tokio::select! {
             biased;
