@@ -324,7 +324,7 @@ fn slow_answers_do_not_make_the_page_flap() {
 fn page_has_since_and_zone_and_leads_from_a_mistyped_name_to_the_list() {
     let voters = Voters::warmed_up(3, TTL);
     let (_leader, standby, mut page) = standby_page(&voters);
-    assert_eq!(page.evaluate("find('facts').firstChild.textContent"), "Since");
+    assert_eq!(page.evaluate("find('facts').firstChild.textContent"), "Leads since");
     page.wait_for_text("Times are in ");
 
     let url = format!("http://{}/?election=odrers", standby.address);

@@ -34,6 +34,7 @@ fn each_slot_links_to_its_own_page() {
     page.wait_for_text("Free slots: 1 of 3");
     eventually("nothing is red", || page.evaluate("document.querySelectorAll('.bad').length") == 0);
     assert_fits_all_viewports(page, "slots");
+    assert!(!page.text().contains("resigned"), "{}", page.text());
 
     let links =
         page.evaluate("[...document.querySelectorAll('#elections tbody a')].map((link) => link.href)");

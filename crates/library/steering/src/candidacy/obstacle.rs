@@ -79,7 +79,7 @@ impl Obstacle {
             }
             Self::StatusFileLapsed => "it could not write its status file, and campaigns again after one TTL",
             Self::WithdrawnFromSet => {
-                "it has resigned all its elections, is stuck or hangs in one, cannot write its status file, or its worker is unhealthy"
+                "it has resigned all its elections, is stuck or hangs in one, cannot write its status file, or its worker is unhealthy; its log says which"
             }
             Self::NoQuorum => "it does not reach a majority of the voters",
             Self::VotersTooSlow => "it is too far from a majority of the voters for timing.voterTimeout",

@@ -83,8 +83,8 @@ impl SlowStop {
         if self.has_command {
             "The command is killed when timing.drainTimeout is over. To hand over sooner, kill the command"
         } else {
-            "If the work hangs, kill its process, and the lease is free within one TTL. In Rust and Python, \
-             heartbeat_timeout ends such a leadership by itself"
+            "If the work hangs, kill its process with SIGKILL, and the lease is free within one TTL. In Rust and \
+             Python, heartbeat_timeout ends such a leadership by itself"
         }
     }
 }

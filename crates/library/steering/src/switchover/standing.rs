@@ -42,7 +42,7 @@ impl fmt::Display for StandingRequest {
             None => write!(
                 f,
                 "{from} still holds the lease, because its work has not stopped, or because it has crashed. If the \
-                 work hangs, kill its process, and the lease is free within one TTL"
+                 work hangs, kill its process with SIGKILL, and the lease is free within one TTL"
             ),
         }
     }

@@ -169,7 +169,7 @@ const showOne = (status) => {
   const holding = voters.filter((voter) => voter.reachable && voter.holdsLeader).length;
   const since = status.history?.find((led) => led.term === leader?.term)?.from;
   list(leader ? [
-    ['Since', since && time(since)],
+    ['Leads since', since && time(since)],
     ['Lease', `ends in ${(left / 1000).toFixed(1)} s unless it is renewed`],
     ['Work', status.notRenewedMs ? null : status.work],
     ['Held by', `${holding} of ${voters.length} voters${silent ? `, ${silent} unknown` : ''}`],
@@ -242,10 +242,12 @@ const showSet = (status) => {
   const rowOf = (one) => {
     const leader = one.leader ? [whole(one.leader), one.doubt].filter(Boolean).join(' ') : WITHOUT_LEADER[one.condition];
     const note = lines(one.workProblem, describeFailures(one), describePause(one));
+    // A process stays out of the slots that it does not need.
+    const phase = one.slot !== undefined && one.phase === 'resigned' ? 'standby' : one.phase;
     return [
       [one.election, 'name', address(one)],
       [leader, lacksLeader(one) || !isHealthy(one) ? 'name bad' : 'name'],
-      [one.backsOff ? 'waits to restart' : one.phase],
+      [one.backsOff ? 'waits to restart' : phase],
       [note, one.failures?.isOngoing || one.workProblem ? 'name bad' : 'name'],
       [String(one.leader?.term ?? '')],
     ];
