@@ -137,7 +137,8 @@ run(asyncio.sleep(0))
 before = pipes()
 for _ in range(10):
     run(keep())
-print(pipes() - before)
+# The runtime's thread closes a pipe when it has ended the loop's last operation.
+until(lambda: pipes() == before)
 
 # Two loops that take turns in one thread.
 loops, counts = [new_event_loop(), new_event_loop()], []
@@ -146,7 +147,7 @@ for loop in loops * 3:
     counts.append(pipes())
 print(len(set(counts[1:])))
 """
-    assert output_of(code) == "0\n1\n"
+    assert output_of(code) == "1\n"
 
 
 @pytest.mark.parametrize("kind", LOOPS)
