@@ -220,7 +220,7 @@ fn worker_that_stops_with_its_sidecar_has_not_failed() {
     sidecar.signal(Signal::SIGTERM);
     std::fs::remove_file(&file).unwrap();
 
-    let end = || quorate("history", &voters, &["--output=json"]).json()[0].take();
+    let end = || quorate("history", &voters, &["--output=json"]).json()[0].clone();
     eventually("the end is recorded", || end()["ended"] == "shutdown");
     assert_eq!(end()["cause"], json!({"kind": "stopped"}));
 }
