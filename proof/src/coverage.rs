@@ -73,7 +73,7 @@ counters! {
     Deferred => "candidates told to wait",
     /// A candidate was told that others are ahead of it in a queue.
     Queued => "candidates told to queue",
-    /// The same after a rival had made its attempt fail, which ends its backoff.
+    /// A candidate queued after a rival had made its attempt fail, which ends its backoff.
     QueuedAfterRefusal => "candidates that queued instead of backing off",
     /// A candidate was given a turn, even if another had one.
     TurnGiven => "turns given",

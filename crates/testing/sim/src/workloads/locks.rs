@@ -25,7 +25,7 @@ pub enum Pace {
     Irregular,
     /// About 50 times a second.
     Steady,
-    /// The same for a few seconds, with long rests in between.
+    /// About 50 times a second for a few seconds, with long rests in between.
     Bursts,
 }
 
@@ -45,7 +45,7 @@ pub async fn worker(process: Arc<Process>, tasks: usize, limit: usize) {
     run_tasks(&process, tasks, limit, Pace::Irregular).await;
 }
 
-/// The same for one task that holds the lock only for a moment, as all programs of the run then do.
+/// A worker with one task that holds the lock only for a moment, as all programs of the run then do.
 pub async fn short_holder(process: Arc<Process>, pace: Pace) {
     process.world.history().has_brief_holds = true;
     process.world.history().max_stop_time = BRIEF_STOP_TIME;
