@@ -357,6 +357,12 @@ impl ElectionView {
         self.list().can_block_quorum(self.observations().voters_held_by_others())
     }
 
+    /// Whether other clients hold a voter without which nobody can be elected, given the voters that fail.
+    pub(crate) fn is_blocked_by_holder(&self) -> bool {
+        let held = self.observations().voters_held_by_others();
+        !held.is_empty() && self.list().can_block_quorum(held.with(self.observations().failing_voters()))
+    }
+
     /// Whether the last holder has let its lease expire at the voters without a release, as after a crash.
     /// [`Self::leader`] names that holder until this candidate has watched its record for a TTL.
     #[must_use]

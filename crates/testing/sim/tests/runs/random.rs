@@ -221,6 +221,12 @@ fn distant_waiter_gets_its_turn_after_first_polls_have_timed_out() {
 
 #[test]
 #[ignore = "tier 3"]
+fn waiter_queues_if_one_voter_shows_a_holder_and_another_fails() {
+    simulate(&["run", "17995500000112", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
