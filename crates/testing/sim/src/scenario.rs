@@ -332,6 +332,7 @@ impl Scenario {
             Workload::Election => Survivors::Candidates(self.hosts),
             Workload::Set => Survivors::Members(self.hosts),
             Workload::Jobs => Survivors::Waiters(1),
+            Workload::Agent { takes_locks: false } => Survivors::BriefLeaders,
             _ => Survivors::Waiters(self.hosts),
         };
         (survivors, supervisors)

@@ -70,8 +70,10 @@ pub(super) enum Survivors {
     Candidates(usize),
     /// So many members of a set.
     Members(usize),
-    /// So many processes that take a lock or a lease again and again.
+    /// So many processes that take a lock again and again.
     Waiters(usize),
+    /// Processes that campaign, lead for a while and resign, again and again.
+    BriefLeaders,
     /// What cron has started on so many hosts.
     Jobs(usize),
     Pods(Box<Deployment>),
@@ -131,6 +133,7 @@ pub(super) async fn run(
         Survivors::Candidates(count) => elections::check(world, count).await?,
         Survivors::Members(count) => sets::check_survivors(world, count).await?,
         Survivors::Waiters(count) => turns::check_survivors(world, count).await?,
+        Survivors::BriefLeaders => turns::check_brief_leaders(world).await?,
         Survivors::Jobs(hosts) => programs::check_job(world, hosts).await?,
         Survivors::Pods(deployment) => programs::check_rollout(world, *deployment).await?,
     }

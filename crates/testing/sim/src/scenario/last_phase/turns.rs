@@ -19,7 +19,7 @@ const DISTANCES_MS: [u64; 4] = [15, 15, 40, 75];
 /// subscription take 5, and the last attempt takes 4. The rest is for one more lost attempt.
 const ROUND_TRIPS_TO_TURN: u32 = 30;
 
-/// Each of so many processes gets a lease, and no wait is passed over. Holds are brief from now on.
+/// Each of so many processes gets the lock, and no wait is passed over. Holds are brief from now on.
 pub(super) async fn check_survivors(world: &World, count: usize) -> Result<(), Unmet> {
     let began = time::now();
     world.history().has_brief_holds = true;
@@ -31,6 +31,18 @@ pub(super) async fn check_survivors(world: &World, count: usize) -> Result<(), U
         require(served.len() == count, || format!("of {count} hosts, only {served:?} have had a turn"))
     };
     Demand::Turns.within(world, TURN_LIMIT, are_served).await
+}
+
+/// Leaders keep following each other. An election has no queue, so one candidate may lose every time.
+pub(super) async fn check_brief_leaders(world: &World) -> Result<(), Unmet> {
+    let began = time::now();
+    world.history().has_brief_holds = true;
+
+    let have_followed = |history: &History| {
+        let leaders = hosts_served_since(history, began).count();
+        require(leaders >= 2, || format!("only {leaders} leaderships have begun"))
+    };
+    Demand::OneHolder.within(world, TURN_LIMIT, have_followed).await
 }
 
 /// A process next to the voters takes the lock about 50 times a second. A distant one gets it all the same, and
