@@ -2,7 +2,7 @@
 
 A Sentinel or Redis Cluster client is one voter. Only settings are read: no connection is opened,
 and no client is kept. Options go into the URL, whose parser accepts or rejects them
-(crates/library/redis/src/url/query.rs). Error messages never include a value, because it may be a
+(crates/library/redis/src/settings/url/query.rs). Error messages never include a value, because it may be a
 password.
 """
 

@@ -33,7 +33,7 @@ primaries, so their ids include the primary's name. */}}
   {{- end -}}
 {{- end -}}
 
-{{/* Not empty if candidates take this URL, and it has no login and no options but db and sentinel_tls (crates/library/redis/src/url.rs). */}}
+{{/* Not empty if candidates take this URL, and it has no login and no options but db and sentinel_tls (crates/library/redis/src/settings/url.rs). */}}
 {{- define "quorate.isValidUrl" -}}
   {{- $host := `([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?` -}}
   {{- $hosts := printf `%s(,%s){0,14}` $host $host -}}

@@ -5,14 +5,13 @@
 
 mod commands;
 mod hidden_info;
-mod other_name;
 mod server;
 
 use quorate_proto::words;
 use std::fmt;
 
 pub(super) use self::server::is_cross_slot;
-use super::tls;
+use crate::transport::tls;
 
 /// Why a voter did not respond, or responded that it is a replica or has another configuration. Displays as
 /// the problem and its remedy.

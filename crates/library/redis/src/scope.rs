@@ -1,13 +1,17 @@
 //! The keys and names of an election at its voters.
 
+pub(crate) mod change_notification;
 mod keys;
+pub(crate) mod voter_lists;
 
 use std::sync::Arc;
 
 use quorate_proto::hash_bucket_of;
 
 pub(super) use self::keys::{KeyNames, Keys};
-use super::{VoterLists, format_1, naming};
+use self::voter_lists::VoterLists;
+use crate::operations::admin::format_1;
+use crate::settings::naming;
 
 /// The key prefix unless one is configured.
 pub const DEFAULT_KEY_PREFIX: &str = "quorate";

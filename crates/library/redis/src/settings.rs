@@ -3,15 +3,20 @@
 //! The settings store only the paths of files, because passwords and certificates are read again at every
 //! connection.
 
+pub(crate) mod file_reader;
+pub(crate) mod naming;
+pub(crate) mod secret;
+pub(crate) mod url;
+
 use std::path::{Path, PathBuf};
 
 use quorate_host::files;
 use quorate_proto::TrustServers;
 
-use super::error::{VoterError, VoterErrorKind};
-use super::file_reader::read;
-use super::naming::InvalidText;
-use super::secret::Secret;
+use self::file_reader::read;
+use self::naming::InvalidText;
+use self::secret::Secret;
+use crate::error::{VoterError, VoterErrorKind};
 
 /// The configuration of one voter.
 #[derive(Clone, Debug, PartialEq, Eq)]

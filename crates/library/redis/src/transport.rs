@@ -3,6 +3,8 @@
 //! Callers limit every wait. Each write adds to a limited budget of bytes that the stream may read, so that
 //! an endless response cannot fill the memory.
 
+pub(crate) mod tls;
+
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
@@ -20,12 +22,12 @@ use tokio::net::UnixStream;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 
-use super::error::{VoterError, VoterErrorKind};
-use super::settings::Address;
-use super::tls::{self, CertificateValidity};
+use self::tls::CertificateValidity;
+use crate::error::{VoterError, VoterErrorKind};
+use crate::settings::Address;
 
 /// How many bytes each write adds to the stream's read budget. At most 1,600 polls per request queue are
-/// outstanding (`super::batches`), usually of less than 1 KiB each, and notifications have about 100 bytes.
+/// outstanding (`connection::batches`), usually of less than 1 KiB each, and notifications have about 100 bytes.
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// The most bytes that are read between two writes: enough for the responses to five request queues, each
 /// with its maximum of requests in flight.

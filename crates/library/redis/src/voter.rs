@@ -3,6 +3,9 @@
 //! The handle chooses the connection for its key prefix. The state is in the parts of [`ConnectedVoter`],
 //! which all clones share.
 
+pub(crate) mod release_retry_queue;
+pub(crate) mod warnings;
+
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
@@ -13,20 +16,27 @@ use quorate_host::clock;
 use quorate_proto::{Ballot, ClockReading, Instance, KnownVoter, VoterRequest, VoterResponse};
 use tokio::sync::{mpsc, oneshot};
 
-use super::connector::{Connector, ServerKind};
-use super::group::PrimaryLocator;
-use super::inspection::{Inspector, backends};
-use super::notes::NotesRequest;
-use super::release_retry_queue::PendingRelease;
-use super::request::Call;
-use super::shared_connection::{
+use self::release_retry_queue::PendingRelease;
+use self::warnings::Warnings;
+use crate::connection::VoterConnection;
+use crate::error::{VoterError, VoterErrorKind};
+use crate::link::connector::{Connector, ServerKind};
+use crate::link::group::{GroupSurvey, PrimaryLocator};
+use crate::link::shared_connection::{
     CONNECT_STEP_TIMEOUT, CONNECT_TIMEOUT, CONNECT_TIMEOUT_FACTOR, ConnectResult, ConnectedVoter,
 };
-use super::voter_connection::VoterConnection;
-use super::{
-    Address, Admin, Backend, DEFAULT_KEY_PREFIX, Group, GroupSurvey, Inspection, Listed, Note, NotesKey,
-    Notification, Reply, Scope, SharedLog, Ticket, VoterError, VoterErrorKind, VoterSettings, Warnings, lock,
-};
+use crate::link::shared_log::SharedLog;
+use crate::link::subscriptions::Notification;
+use crate::lock;
+use crate::operations::admin::Admin;
+use crate::operations::inspection::{Backend, Inspection, Inspector, backends};
+use crate::operations::notes::{Note, NotesKey, NotesRequest};
+use crate::operations::queue::Ticket;
+use crate::operations::request::Call;
+use crate::scope::voter_lists::Listed;
+use crate::scope::{DEFAULT_KEY_PREFIX, Scope};
+use crate::settings::{Address, Group, VoterSettings};
+use crate::wire::reply::Reply;
 
 /// How many round trips a timeout allows after it has been extended for a slow voter. The first call of a
 /// script takes three round trips, because it loads the script. One more is margin.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::VoterLists;
+use super::voter_lists::VoterLists;
 
 /// The keys and names of one election, packed into one string. Each request reads them all, and with
 /// thousands of elections each separate allocation would cost a cache miss.
