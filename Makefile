@@ -121,7 +121,7 @@ test: ## unit tests, the protocol's rules, a short simulation, and the commands 
 # the same dependencies as clippy does; else they would all be checked again.
 EVERYTHING := --locked --workspace --all-features --lib --examples
 NODE_MODULES = .tools/typescript/node_modules
-NODE_SOURCES = examples/leases/node/*.mjs tests/agent/example_client/*.mjs
+NODE_SOURCES = examples/leases/node/*.mjs tests/processes/agent/example_client/*.mjs
 
 .PHONY: lint
 lint: ## formatting, clippy, both feature sets, documentation, scripts, example clients, and what may not be committed
@@ -138,7 +138,7 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, example 
 	    --typeRoots $(NODE_MODULES)/@types --types node $(NODE_SOURCES)
 	$(NODE_MODULES)/.bin/biome check --error-on-warnings --config-path examples/leases/lint $(NODE_SOURCES)
 	javac --release 25 -Xlint:all -Xdoclint:all/protected -Werror -d target/java \
-	    examples/leases/java/*.java tests/agent/example_client/*.java
+	    examples/leases/java/*.java tests/processes/agent/example_client/*.java
 
 .PHONY: docs
 docs: doc ## the manual as a site with search, including the library's documentation: target/site
@@ -265,8 +265,8 @@ mutants: ## leave out each safety rule and say which tests notice
 .PHONY: chaos
 chaos: ## real candidates and servers, killed, stopped, cut off and slowed at random (CHAOS_SECONDS=300, CHAOS_SEED=1)
 	@scripts/tools.sh rust namespaces servers network
-	$(CARGO_TEST) --test agent --no-run
-	CHAOS_SECONDS='$(CHAOS_SECONDS)' CHAOS_SEED='$(CHAOS_SEED)' $(CARGO_TEST) --test agent \
+	$(CARGO_TEST) --test processes --no-run
+	CHAOS_SECONDS='$(CHAOS_SECONDS)' CHAOS_SEED='$(CHAOS_SEED)' $(CARGO_TEST) --test processes \
 	    -- --nocapture --ignored chaos::single_leader
 
 ##@ On a Kubernetes

@@ -27,7 +27,7 @@ fn every_alert_has_runbook_heading_and_link() {
     sync_parts("reference/alerts.md", parts);
 }
 
-/// tests/agent/openapi.rs shows that the file has every route of the program.
+/// tests/processes/reporting/openapi.rs shows that the file has every route of the program.
 #[test]
 fn reference_lists_every_http_route() {
     let file: Value = serde_yaml::from_str(&page("openapi.yaml")).unwrap();

@@ -1,5 +1,5 @@
 //! The conversion of records of format 1 (protocol.md §7). The records are written by hand, to have every
-//! state on every server; tests/agent/upgrade has those of the real programs.
+//! state on every server; tests/processes/upgrade has those of the real programs.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Failures of other Redlock libraries, on their usual five voters. `tests/agent/redlock_failures.rs` lists
-//! them all.
+//! Failures of other Redlock libraries, on their usual five voters.
+//! `tests/processes/faults/redlock_failures.rs` lists them all.
 
 use super::*;
 
