@@ -4,7 +4,7 @@ the ConfigMap `…-injected`, the Secret `…-voters`, the label `quorate.dev/re
 {{- $releaseLabel := dict "quorate.dev/release" .Release.Name | toYaml -}}
 {{- $injectFlags := include "quorate.injectFlags" . | fromJsonArray -}}
 {{- /* Injected Pods get only these keys of the candidates' configuration. A workload keeps the image that it was injected with, and an
-older image refuses a key that it does not know. tests/chart/injected_keys.rs names the other keys, with the reasons. */ -}}
+older image refuses a key that it does not know. tests/chart/injection/injected_keys.rs names the other keys, with the reasons. */ -}}
 {{- $configuration := pick (include "quorate.configuration" . | fromYaml)
       "keyPrefix" "cluster" "priority" "failback" "voters" "formerVoters" "allowSingleVoter" "trustServers"
       "auth" "tls" "timing" "onEpochReset" "log" -}}

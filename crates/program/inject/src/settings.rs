@@ -138,7 +138,7 @@ impl SettingsSource for Settings {
 
 impl Voters {
     /// The name prefix of the release's objects, as the chart's helper `quorate.fullname` computes it.
-    /// `tests/chart/injected.rs` compares both results.
+    /// `tests/chart/injection/injected.rs` compares both results.
     pub(crate) fn fullname(&self) -> Option<String> {
         let whole = match self {
             Self::Release { fullname: Some(fullname), .. } => fullname.clone(),

@@ -1,5 +1,5 @@
-//! The capability `KILL`. `tests/chart/signals.rs` has the table of security contexts, for `inject` and the
-//! chart.
+//! The capability `KILL`. `tests/chart/exec_mode/signals.rs` has the table of security contexts, for `inject`
+//! and the chart.
 
 use serde_json::{Value, json};
 
