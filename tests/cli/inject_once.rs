@@ -1,4 +1,4 @@
-//! The manifests of `quorate inject --once`. `tests/exec/once.rs` runs their command.
+//! The manifests of `quorate inject --once`. `tests/exec/jobs/once.rs` runs their command.
 
 use serde_json::{Value, json};
 

@@ -309,7 +309,7 @@ pub const TREE_MEMBERS: [&str; 4] = ["command", "child", "orphan", "apart"];
 
 /// A line of shell that becomes `beater.py`.
 pub fn heartbeat_command(arguments: &str) -> String {
-    format!("exec python3 '{}/tests/exec/beater.py' {arguments}", env!("CARGO_MANIFEST_DIR"))
+    format!("exec python3 '{}/tests/exec/programs/beater.py' {arguments}", env!("CARGO_MANIFEST_DIR"))
 }
 
 /// The elector of a guardian.

@@ -1,53 +1,92 @@
 //! `quorate exec` as a process: real servers, real children, real signals.
+//!
+//! | topic | what it has |
+//! |---|---|
+//! | `setup` | first steps, variables, `wait` and `install`, backups, several clusters |
+//! | `jobs` | commands that end: `--once`, schedules, limits, restarts, the job's exit code |
+//! | `modes` | a command that is promoted and demoted; a command for each election of a set |
+//! | `health` | health checks, probes, hooks, trials, and the state of the work |
+//! | `stopping` | how the work and `exec` end, and that the lease is released only afterwards |
+//! | `protection` | the guardian and the fence, when processes are stopped, frozen, starved or hidden |
+//! | `reporting` | logs, results and the status file; no secret shows |
+//! | `containers` | container engines, the release after a crash, and programs with and without `exec` |
+//! | `host` | a host with several services: units, cron and the guides |
+//! | `harness` | the processes of one `exec`, observed from outside, for all topics |
+//!
+//! The folder `programs` has work that the tests run.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
-mod backups;
-mod clusters;
-mod compared;
-mod containers;
-mod cpu_quota;
-mod crash_release;
-mod decisions;
-mod demotions;
-mod exits;
-mod fence;
-mod freezer;
-mod guarded;
 mod harness;
-mod health;
-mod health_readiness;
 mod host;
-mod job_codes;
-mod jobs;
-mod leftovers;
-mod lifecycle;
-mod limits;
-mod logs;
-mod nested_jobs;
-mod once;
-mod other_users;
-mod paused;
-mod pod_stops;
-mod probes;
-mod probes_http2;
-mod reduced_safety;
-mod restarts;
-mod results;
-mod roles;
-mod secrets;
-mod set_options;
-mod sets;
-mod sidecar_probes;
-mod signalled;
-mod single_url;
-mod status_file;
-mod stops;
-mod stuck;
-mod trials;
-mod unreadable;
-mod variables;
-mod waits;
-mod work_state;
+
+mod setup {
+    mod backups;
+    mod clusters;
+    mod reduced_safety;
+    mod single_url;
+    mod variables;
+    mod waits;
+}
+
+mod jobs {
+    mod job_codes;
+    mod limits;
+    mod nested_jobs;
+    mod once;
+    mod restarts;
+    mod schedules;
+}
+
+mod modes {
+    mod demotions;
+    mod roles;
+    mod set_options;
+    mod sets;
+}
+
+mod health {
+    mod checks;
+    pub mod lifecycle;
+    mod probes;
+    mod probes_http2;
+    mod readiness;
+    mod sidecar_probes;
+    pub mod trials;
+    mod work_state;
+}
+
+mod stopping {
+    mod exits;
+    mod leftovers;
+    mod other_users;
+    mod paused;
+    mod pod_stops;
+    mod signalled;
+    mod stops;
+    mod stuck;
+}
+
+mod protection {
+    mod cpu_quota;
+    mod fence;
+    pub mod freezer;
+    mod guarded;
+    mod unreadable;
+}
+
+mod reporting {
+    mod decisions;
+    mod logs;
+    mod results;
+    mod secrets;
+    mod status_file;
+}
+
+mod containers {
+    mod compared;
+    mod crash_release;
+    pub mod engines;
+}
 
 use std::time::Duration;
 

@@ -3,17 +3,17 @@
 //! | behaviour that others showed | test here, or where else |
 //! |---|---|
 //! | a cached "I am leader" outlives the lease | `loss::leader_suspended_past_ttl_denies_leadership_on_resume`, `restarts::restarted_candidate_with_same_identity_does_not_inherit_lease` |
-//! | the lease is released before the work has stopped | `tests/exec/stops.rs`: `lease_is_renewed_during_drain_then_released`, `leftover_processes_are_killed_before_release`; `core` tests `expired_lease_is_released_only_after_work_stops`, `resigning_leader_renews_until_work_stops`; for renewals `loss::failed_renewal_never_releases_lease_early` |
+//! | the lease is released before the work has stopped | `tests/exec/stopping/stops.rs`: `lease_is_renewed_during_drain_then_released`, `leftover_processes_are_killed_before_release`; `core` tests `expired_lease_is_released_only_after_work_stops`, `resigning_leader_renews_until_work_stops`; for renewals `loss::failed_renewal_never_releases_lease_early` |
 //! | the leader learns too late of its loss: two leaders if only the leader is cut off | `loss::partitioned_leader_steps_down_before_successor_leads` |
 //! | the clock is checked once a second | `loss::quorum_loss_ends_leadership_and_notifies_watchers_in_time` (its watchers) |
 //! | one frozen voter costs the lease | `crates/testing/sim`: `five_voters::frozen_voter_does_not_delay_renewals` |
 //! | five voters restarted empty one after another | `crates/testing/sim`: `restarts::rolling_voter_restart_keeps_leader_and_term` |
 //! | work starts on a lock that has expired already | a round trip that long is beyond the voter timeout: `core` test `lease_validity_starts_when_verification_is_sent` |
-//! | the drain is unbounded | `tests/exec/stops.rs`: `drain_timeout_kills_work_and_releases`; `election` tests; `elections/run.rs`: `shutdown_is_prompt_when_voters_hang` |
+//! | the drain is unbounded | `tests/exec/stopping/stops.rs`: `drain_timeout_kills_work_and_releases`; `election` tests; `elections/run.rs`: `shutdown_is_prompt_when_voters_hang` |
 //! | one-shot elector | `loss::lost_lease_resets_metrics_and_restarts_campaign` |
 //! | a renewal error kills a healthy leader | `crates/testing/sim`: `five_voters::brief_majority_stall_keeps_leader_and_lease` |
 //! | an expired lock cannot be renewed, the process still believes that it leads | `loss::lost_lease_resets_metrics_and_restarts_campaign`, `loss::leader_suspended_past_ttl_denies_leadership_on_resume` |
-//! | the child outlives the lock; two pods keep the label; leader-only readiness | children: `tests/exec/stops.rs`, `tests/exec/fence.rs`; Kubernetes: `tests/cluster`, `tests/kubernetes` |
+//! | the child outlives the lock; two pods keep the label; leader-only readiness | children: `tests/exec/stopping/stops.rs`, `tests/exec/protection/fence.rs`; Kubernetes: `tests/cluster`, `tests/kubernetes` |
 //! | SIGTERM leaves the lease behind | `elections/run.rs`: `leader_reports_on_all_endpoints_and_releases_on_sigterm` |
 //! | an unconditional write lets two win | `crates/testing/sim`: `five_voters::simultaneous_candidates_elect_exactly_one_leader` |
 //! | one hung voter slows every operation | `crates/testing/sim`: `five_voters::hung_voter_does_not_delay_elections` |

@@ -14,7 +14,7 @@ use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::{Value, json};
 
 use crate::harness::{ExecFixture, STDERR_FILE};
-use crate::lifecycle::{WORK_SCRIPT, is_ready_leader};
+use crate::health::lifecycle::{WORK_SCRIPT, is_ready_leader};
 use crate::{LONG_TTL, VERY_LONG_TTL};
 
 /// A web server that ends with the process. Returns its port, and the heads of its requests.

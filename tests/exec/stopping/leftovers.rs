@@ -11,7 +11,7 @@ use quorate_testkit::candidate::{
 use quorate_testkit::process::stdout_of;
 
 use crate::LONG_TTL;
-use crate::containers::UNSHARE_AS_PID_1;
+use crate::containers::engines::UNSHARE_AS_PID_1;
 use crate::harness::{ExecFixture, PROCESS_GROUP, TREE_MEMBERS, heartbeat_command, isolation_modes};
 
 const JOB: [&str; 2] = ["--acquire-timeout=0", "--on-exit=exit"];

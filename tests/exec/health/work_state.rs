@@ -11,7 +11,7 @@ use quorate_testkit::process::outcome;
 
 use crate::LONG_TTL;
 use crate::harness::{ExecFixture, quorate_with_long_timeout};
-use crate::lifecycle::{WORK_SCRIPT, file_probe, is_ready_leader};
+use crate::health::lifecycle::{WORK_SCRIPT, file_probe, is_ready_leader};
 
 fn wait_until_eligible(fixture: &ExecFixture, to: &str) {
     let mut dry_run = quorate_with_long_timeout(

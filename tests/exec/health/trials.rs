@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use crate::LONG_TTL;
 use crate::harness::{ExecFixture, quorate_with_long_timeout};
-use crate::lifecycle::{file_probe, hook, is_ready_leader};
-use crate::work_state::switch_over;
+use crate::health::lifecycle::{file_probe, hook, is_ready_leader};
+use crate::health::work_state::switch_over;
 
 pub const SLEEP_SCRIPT: &str = "exec sleep 600";
 const NEVER_STOPS_SCRIPT: &str = "trap 'touch stopping' TERM; touch trapped; while :; do sleep 0.05; done";

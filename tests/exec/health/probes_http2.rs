@@ -11,7 +11,7 @@ use ureq::http::Response;
 
 use crate::LONG_TTL;
 use crate::harness::ExecFixture;
-use crate::probes::{assert_probe_passes, self_signed, start_with_probe};
+use crate::health::probes::{assert_probe_passes, self_signed, start_with_probe};
 
 /// The message of gRPC for a healthy service.
 const SERVING: [u8; 7] = [0, 0, 0, 0, 2, 0x08, 1];

@@ -16,7 +16,7 @@ use ureq::http::Response;
 
 use crate::LONG_TTL;
 use crate::harness::ExecFixture;
-use crate::probes::{self, self_signed};
+use crate::health::probes::{self, self_signed};
 
 /// It differs from `localhost`, where the worker does not listen.
 const POD_IP: &str = "127.0.0.2";

@@ -9,8 +9,8 @@ use quorate_testkit::candidate::{Agent, boot_time, count, eventually, leader_and
 
 use crate::LONG_TTL;
 use crate::harness::ExecFixture;
-use crate::lifecycle::{file_probe, is_ready_leader};
-use crate::trials::{SHORT_MIN_READY, pod, start_ready};
+use crate::health::lifecycle::{file_probe, is_ready_leader};
+use crate::health::trials::{SHORT_MIN_READY, pod, start_ready};
 
 const WORK_SCRIPT: &str = "exec sleep 600";
 /// No regular check falls within the test.

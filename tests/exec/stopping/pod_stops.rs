@@ -6,9 +6,9 @@ use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Agent, children, count, eventually};
 
 use crate::LONG_TTL;
-use crate::containers::UNSHARE_AS_PID_1;
+use crate::containers::engines::UNSHARE_AS_PID_1;
 use crate::harness::{ExecFixture, PROCESS_GROUP, isolation_modes, send_signal};
-use crate::lifecycle::{WORK_SCRIPT, hook};
+use crate::health::lifecycle::{WORK_SCRIPT, hook};
 
 /// Notes its signals, and does not end.
 const IGNORE_SIGTERM_SCRIPT: &str = r#"for name in HUP QUIT TERM; do trap "echo $name >> events" $name; done

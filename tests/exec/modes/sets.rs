@@ -74,7 +74,7 @@ impl ExecFixture {
             .election(names)
             .environment("QUORATE_TIMING_STOP_GRACE", &format!("{}ms", STOP_GRACE.as_millis()))
             .environment("QUORATE_TIMING_FENCE_MARGIN", &format!("{}ms", FENCE_MARGIN.as_millis()))
-            .environment("BEATER", &format!("{}/tests/exec/beater.py", env!("CARGO_MANIFEST_DIR")))
+            .environment("BEATER", &format!("{}/tests/exec/programs/beater.py", env!("CARGO_MANIFEST_DIR")))
     }
 
     fn start(&self, identity: &str, names: &str, line: &str) -> Exec {

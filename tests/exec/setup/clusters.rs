@@ -10,7 +10,7 @@ use quorate_testkit::process::{stdout_of, unshare_options};
 
 use crate::LONG_TTL;
 use crate::harness::{ExecFixture, quorate_with_long_timeout};
-use crate::trials::{SHORT_MIN_READY, SLEEP_SCRIPT, pod, start_ready, status};
+use crate::health::trials::{SHORT_MIN_READY, SLEEP_SCRIPT, pod, start_ready, status};
 
 const WARNING: &str = "#several-clusters";
 const UNSHARE: [&str; 3] = ["--mount", "sh", "-ec"];

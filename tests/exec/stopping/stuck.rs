@@ -9,8 +9,8 @@ use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Agent, Launch, boot_time, count, eventually, log_lines, throughout};
 use quorate_testkit::wall_clock::compile_preload_library;
 
-use crate::freezer::{Freezer, Version};
 use crate::harness::{ExecFixture, PID_NAMESPACE, PROCESS_GROUP, isolation_modes, send_signal};
+use crate::protection::freezer::{Freezer, Version};
 use crate::{LONG_TTL, TTL};
 
 static HUNG_FILES: LazyLock<PathBuf> = LazyLock::new(|| compile_preload_library("hung_files"));

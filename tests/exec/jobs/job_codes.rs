@@ -7,7 +7,7 @@ use nix::unistd::Pid;
 use quorate_testkit::candidate::{Agent, children, eventually};
 use serde_json::Value;
 
-use crate::containers::UNSHARE_AS_PID_1;
+use crate::containers::engines::UNSHARE_AS_PID_1;
 use crate::harness::{ExecFixture, PID_NAMESPACE, isolation_modes, send_signal};
 use crate::{LONG_TTL, TTL};
 

@@ -8,12 +8,12 @@ use quorate_host::clock;
 use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::{Agent, boot_time, count, eventually, log_lines, since};
 
-use crate::freezer::Freezer;
-use crate::freezer::Version::{V1, V2};
 use crate::harness::{
     DRAIN_TIMEOUT, ExecFixture, Process, TREE_MEMBERS, elector, heartbeat_command, isolation_modes,
     send_signal,
 };
+use crate::protection::freezer::Freezer;
+use crate::protection::freezer::Version::{V1, V2};
 use crate::{LONG_TTL, TTL};
 
 /// Writes down that it started, and runs for ever.

@@ -187,7 +187,7 @@ fn health_check_shares_environment_and_niceness_of_command() {
 fn http_health_check_sends_only_host_and_ignores_redirects() {
     let fixture = ExecFixture::new(LONG_TTL);
     for path in ["/to-down", "/short"] {
-        let (port, requests) = crate::probes::server(None);
+        let (port, requests) = crate::health::probes::server(None);
         let url = format!("http://127.0.0.1:{port}{path}");
         let options = [&["--health-http", &url, "--health-timeout", "20s"], &FAST_HEALTH_CHECKS[..]].concat();
         let agent = fixture.exec("one", &options, WORK_SCRIPT);

@@ -14,7 +14,7 @@ use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{Agent, Voters, boot_time, children, count, eventually, log_lines, since};
 use quorate_testkit::process::Process;
 
-use crate::containers::UNSHARE_AS_PID_1;
+use crate::containers::engines::UNSHARE_AS_PID_1;
 use crate::harness::{ExecFixture, PROCESS_GROUP, TAG_VARIABLE, isolation_modes, send_signal};
 
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -210,7 +210,7 @@ impl Row {
 
         // The last `exit` keeps a shell from replacing itself with its last command.
         for (name, text) in [
-            ("worker.py", include_str!("worker.py")),
+            ("worker.py", include_str!("../programs/worker.py")),
             ("trap.sh", &format!("trap 'echo >cleanup-finished' EXIT INT TERM; {worker}")),
             ("pipeline.sh", &format!("{worker} | cat")),
             ("entry.sh", "bash run.sh; exit"),

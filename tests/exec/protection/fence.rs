@@ -11,12 +11,12 @@ use nix::unistd::Pid;
 use quorate_testkit::candidate::{Agent, Launch, boot_time, children, count, eventually, throughout};
 
 use crate::TTL;
-use crate::freezer::Freezer;
-use crate::freezer::Version::{self, V1, V2};
 use crate::harness::{
     ExecFixture, PID_NAMESPACE, PROCESS_GROUP, Process, TREE_MEMBERS, elector, heartbeat_command,
     isolation_modes, print_heartbeat_offset, send_signal,
 };
+use crate::protection::freezer::Freezer;
+use crate::protection::freezer::Version::{self, V1, V2};
 
 struct ProcessTree {
     fixture: ExecFixture,
