@@ -141,7 +141,7 @@ fn flux_release_renders_and_waits_for_new_leader() {
 
     let check = &release["spec"]["healthCheckExprs"][0];
     assert_eq!((&check["apiVersion"], &check["kind"]), (&deployment["apiVersion"], &deployment["kind"]));
-    // tests/cluster/pipeline.rs tries these conditions on good and broken releases.
+    // tests/cluster/releases/pipeline.rs tries these conditions on good and broken releases.
     let pipeline = quorate_testkit::manual::page("reference/rollouts.md");
     let awaited = pipeline.lines().filter_map(|line| line.trim().strip_prefix("await ")?.split(' ').next());
     let fields: Vec<&str> = awaited.collect();

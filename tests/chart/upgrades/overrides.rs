@@ -2,7 +2,7 @@
 //! charts accept most of them, and record the values in their place.
 //!
 //! The guard gets what those charts have rendered, because only a cluster could look it up.
-//! tests/cluster/overrides.rs has the same under a real `helm upgrade`.
+//! tests/cluster/releases/overrides.rs has the same under a real `helm upgrade`.
 
 use std::fs;
 use std::path::{Path, PathBuf};

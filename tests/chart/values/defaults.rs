@@ -1,4 +1,5 @@
-//! The chart without values, and values that have no effect. `tests/cluster/first_steps.rs` installs it so.
+//! The chart without values, and values that have no effect. `tests/cluster/installation/first_steps.rs`
+//! installs it so.
 
 use quorate_testkit::process::stdout_of;
 

@@ -1,4 +1,4 @@
-//! What the tests of this crate share. `tests/cluster/injected.rs` tries the results on a cluster.
+//! What the tests of this crate share. `tests/cluster/injection/injected.rs` tries the results on a cluster.
 #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
 
 mod agents;
