@@ -3,13 +3,17 @@
 //! The desired state is a shared value instead of a message. Setting the value never waits, so it works in
 //! `drop`. The election's task acts on the latest value.
 
+pub(crate) mod inbox;
+pub(crate) mod resigner;
+pub(crate) mod verify;
+
 use std::time::Duration;
 
 use quorate_proto::Term;
 use quorate_redis::CrashedLeader;
 use tokio::sync::watch;
 
-use super::inbox::{Inbox, InboxReader};
+use self::inbox::{Inbox, InboxReader};
 
 /// Whether and when a candidate should lead, as requested through [`CandidateControl`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,31 +12,26 @@
 //! [`Driver::handle_wake`].
 //!
 //! Each other module is one part. A part owns its state, may read the core, and reports through the
-//! [`Reporter`].
+//! [`Reporter`]. The parts that only report are in [`diagnostics`].
 
 mod actions;
 mod admission_state;
 mod attempts;
-mod debug_log;
+mod diagnostics;
 mod event_loop;
 mod follow_ups;
-mod inertness;
 mod inputs;
 mod leadership;
 mod linger;
 mod lock_queue;
-mod loop_delay;
-mod other_leader;
 mod overload;
 mod pacing;
-mod quorum_log;
 mod release;
-mod renewal_evidence;
-mod reporter;
 mod schedule;
+pub(crate) mod settings;
 mod shared_pollers;
 mod shutdown;
-mod wait_report;
+mod wake_filter;
 
 use std::sync::Arc;
 
@@ -46,33 +41,33 @@ use tokio::sync::watch;
 
 pub(super) use self::admission_state::AdmissionState;
 use self::attempts::Attempts;
-use self::debug_log::DebugLog;
-pub(super) use self::debug_log::candidate_span;
+use self::diagnostics::debug_log::DebugLog;
+use self::diagnostics::inertness::ReportedInertReasons;
+use self::diagnostics::loop_delay::{LoopDelay, MIN_STALL};
+use self::diagnostics::predecessor::Predecessor;
+use self::diagnostics::quorum_log::QuorumLog;
+use self::diagnostics::renewal_evidence::RenewalEvidence;
+use self::diagnostics::reporter::Reporter;
+use self::diagnostics::wait_report::WaitReport;
 pub(super) use self::event_loop::{EventLoop, run};
 use self::follow_ups::{FollowUp, FollowUps};
-use self::inertness::ReportedInertReasons;
 use self::leadership::Leadership;
 use self::linger::Linger;
 pub(super) use self::lock_queue::LockQueueing;
-use self::loop_delay::{LoopDelay, MIN_STALL};
-use self::quorum_log::QuorumLog;
 use self::release::PendingRelease;
-use self::renewal_evidence::RenewalEvidence;
-use self::reporter::Reporter;
+use self::settings::{ElectionSettings, LockLog};
 use self::shared_pollers::PollDuty;
 pub(super) use self::shared_pollers::SharedPollers;
 use self::shutdown::Shutdown;
-use self::wait_report::WaitReport;
-use super::control::{DesiredState, ElectionProgress};
-use super::handle::DriverHandle;
-use super::in_flight::InFlight;
-use super::interfaces::{ScopedVoter, Work};
-use super::metrics_sink::{MetricEvent, MetricsSink};
-use super::pauses::Pauses;
-use super::predecessor::Predecessor;
-use super::verify::VerifyRounds;
-use super::voter_health::VoterHealth;
-use super::{ElectionSettings, LockLog};
+use crate::control::verify::VerifyRounds;
+use crate::control::{DesiredState, ElectionProgress};
+use crate::report::metrics_sink::{MetricEvent, MetricsSink};
+use crate::state::handle::DriverHandle;
+use crate::voters::health_log::VoterHealth;
+use crate::voters::pauses::Pauses;
+use crate::voters::scoped_voter::ScopedVoter;
+use crate::voters::send::InFlight;
+use crate::work::Work;
 
 /// The most events that one call of `handle_event` passes to the protocol core, including follow-up events.
 /// The core needs two.

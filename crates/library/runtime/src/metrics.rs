@@ -28,7 +28,9 @@ use self::families::Families;
 pub use self::leases::{LeaseFailure, LeaseKind, LeaseMetrics, LockMetricsSink};
 use self::series::Series;
 use crate::admission::Admission;
-use crate::{CandidateInfo, ElectionHandle, MetricsSink};
+use crate::report::metrics_sink::MetricsSink;
+use crate::state::candidate_info::CandidateInfo;
+use crate::state::handle::ElectionHandle;
 
 /// The metrics of this process.
 pub struct Metrics {

@@ -7,16 +7,17 @@ use quorate_proto::{
     VoterSet,
 };
 
+use super::diagnostics::inertness;
 use super::follow_ups::FollowUp;
 use super::leadership::ElectionWin;
-use super::{Driver, PendingRelease, inertness};
-use crate::ballot_note::NotedBallot;
-use crate::in_flight::{SendMode, SentRequest};
-use crate::interfaces::Work;
-use crate::metrics_sink::{AttemptResult, MetricEvent, OperationKind};
-use crate::observed::CandidateActivity;
-use crate::pauses::PauseCopyPlan;
-use crate::verify::Verification;
+use super::{Driver, PendingRelease};
+use crate::control::verify::Verification;
+use crate::report::metrics_sink::{AttemptResult, MetricEvent, OperationKind};
+use crate::state::ballot_store::NotedBallot;
+use crate::state::observed::CandidateActivity;
+use crate::voters::pauses::PauseCopyPlan;
+use crate::voters::send::{SendMode, SentRequest};
+use crate::work::Work;
 
 impl<W: Work> Driver<W> {
     /// Executes an action of the core. If a confirm request is sent, adds the voter to `confirms_sent_to`.

@@ -16,7 +16,7 @@ use crate::admission::{
     Admission, LatencySample, Load, Permit, QueuedPermit, RenewalSchedule, RenewalTicket,
 };
 use crate::control::DesiredState;
-use crate::in_flight::CompletedRequest;
+use crate::voters::send::CompletedRequest;
 
 /// One candidate's state in the admission control of its process. Without admission control, the candidate
 /// never has to wait.

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use quorate_proto::{Ballot, Moment, Now, VoterResponse, VoterSet};
 
-use crate::candidate_info::CandidateInfo;
-use crate::events::{HolderInfo, rfc3339};
-use crate::in_flight::CompletedRequest;
+use crate::report::events::{HolderInfo, rfc3339};
+use crate::state::candidate_info::CandidateInfo;
+use crate::voters::send::CompletedRequest;
 
 pub(super) struct Attempts {
     /// This candidate's member id, if it takes part in a set of elections.

@@ -19,11 +19,11 @@ use tokio_util::sync::CancellationToken;
 
 use super::inputs::WakeReason;
 use super::schedule::NextWait;
+use super::settings::{Dependencies, ElectionError, ElectionSettings};
+use super::wake_filter::WakeFilter;
 use super::{Driver, TaskInputs};
-use crate::inbox::InboxReader;
-use crate::interfaces::Work;
-use crate::wake_filter::WakeFilter;
-use crate::{Dependencies, ElectionError, ElectionSettings};
+use crate::control::inbox::InboxReader;
+use crate::work::Work;
 
 /// The election's task, and its sources of events.
 pub(crate) struct EventLoop<W> {

@@ -7,11 +7,11 @@ use std::time::Duration;
 use quorate_proto::{Candidate, EndReason, Moment, Now, Term, whole_ms};
 use quorate_work_contract::Claim;
 
+use super::diagnostics::renewal_metrics::Renewals;
+use super::diagnostics::reporter::{ACTIONS_TARGET, Reporter, milliseconds};
 use super::follow_ups::FollowUp;
-use super::reporter::{ACTIONS_TARGET, Reporter, milliseconds};
-use crate::interfaces::{BoxFuture, Work};
-use crate::metrics_sink::{AttemptResult, ElectionReason, MetricEvent, end_reason_str};
-use crate::renewals::Renewals;
+use crate::report::metrics_sink::{AttemptResult, ElectionReason, MetricEvent, end_reason_str};
+use crate::work::{BoxFuture, Work};
 
 pub(super) struct Leadership<W> {
     work: W,

@@ -6,8 +6,8 @@ use std::time::Duration;
 use quorate_proto::{Candidate, Moment};
 
 use super::voter_views;
-use crate::in_flight::InFlight;
-use crate::metrics_sink::OperationKind;
+use crate::report::metrics_sink::OperationKind;
+use crate::voters::send::InFlight;
 
 /// How long a lock that gives up waits for its last requests, in addition to the round trips. The timeout is
 /// long enough for a busy machine, and limits the delay from a voter that has just stopped responding.

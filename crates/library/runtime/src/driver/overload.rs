@@ -15,12 +15,12 @@ use super::Driver;
 use super::admission_state::ShedState;
 use super::inputs::WakeReason;
 use super::schedule::NextWait;
-use crate::TRY_LOCK_ROUND_TRIPS;
+use super::settings::TRY_LOCK_ROUND_TRIPS;
 use crate::admission::RenewalSchedule;
 use crate::control::DesiredState;
-use crate::inbox::InboxReader;
-use crate::interfaces::Work;
-use crate::metrics_sink::MetricEvent;
+use crate::control::inbox::InboxReader;
+use crate::report::metrics_sink::MetricEvent;
+use crate::work::Work;
 
 /// The longest time, in TTLs, for which overload may postpone a leader's events, such as a request to release
 /// the lease.

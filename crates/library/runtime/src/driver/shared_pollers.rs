@@ -14,8 +14,8 @@ use std::time::Duration;
 use tokio::runtime::{self, Handle};
 use tokio::sync::{AcquireError, OwnedSemaphorePermit, Semaphore};
 
-use crate::interfaces::BoxFuture;
-use crate::wake_filter::WakeFilter;
+use super::wake_filter::WakeFilter;
+use crate::work::BoxFuture;
 
 /// The leaders of one key prefix that poll the voters on behalf of other leaders. Clones share their state.
 #[derive(Clone, Default)]

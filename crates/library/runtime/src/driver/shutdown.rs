@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use quorate_proto::{Moment, Timing};
 
+use super::diagnostics::reporter::Reporter;
 use super::release::REMAINING_RELEASES_DELAY;
-use super::reporter::Reporter;
 
 pub(super) struct Shutdown {
     /// The final deadline of the shutdown. By then the work has been killed after its drain timeout, every

@@ -11,7 +11,8 @@ use quorate_proto::Now;
 
 use super::families::Families;
 use super::series::MetricResult;
-use crate::{CountedChange, ElectionHandle};
+use crate::state::handle::ElectionHandle;
+use crate::state::view::CountedChange;
 
 /// How long a change is exported, and so the longest window that one scrape covers.
 const MAX_AGE: Duration = Duration::from_hours(24);

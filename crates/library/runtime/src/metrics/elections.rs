@@ -13,7 +13,10 @@ use quorate_redis::without_slot;
 use super::churn;
 use super::families::Families;
 use super::series::{MetricResult, bool_value};
-use crate::{CandidateInfo, ElectionHandle, ElectionView, Phase};
+use crate::report::status::Phase;
+use crate::state::candidate_info::CandidateInfo;
+use crate::state::handle::ElectionHandle;
+use crate::state::view::ElectionView;
 
 pub(super) struct ElectionSeries {
     /// The name of the set, or of the single election.

@@ -9,7 +9,8 @@ use prometheus::{Gauge, GaugeVec};
 
 use super::families::Families;
 use super::series::MetricResult;
-use crate::{ElectionHandle, Ending, EndingKind, HistoryEntry};
+use crate::report::history::{Ending, EndingKind, HistoryEntry};
+use crate::state::handle::ElectionHandle;
 
 /// How many of the latest unplanned changes of leader have a series. The voters keep ten leaderships of each
 /// election of a set.

@@ -8,7 +8,7 @@ use prometheus::{HistogramOpts, HistogramVec, IntCounterVec, IntGaugeVec, Opts, 
 use quorate_proto::words;
 
 use super::families::register;
-use crate::{MetricEvent, MetricsSink};
+use crate::report::metrics_sink::{MetricEvent, MetricsSink};
 
 /// Buckets for wait and hold times: from acquiring a free lock within a host to a leadership of a day.
 const DURATION_BUCKETS: &[f64] =

@@ -6,16 +6,23 @@ use std::time::Duration;
 use prometheus::{Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec};
 use quorate_host::clock;
 use quorate_proto::{END_REASONS, EndReason, Now, ResetKind, VoterIndex};
+use quorate_redis::VoterErrorKind;
+use quorate_work_contract::WorkEnd;
 
 use super::families::Families;
 use super::history::HistorySeries;
 use super::timed_counter::TimestampedCounter;
 use super::work::WorkSeries;
-use crate::{
-    AttemptResult, CandidateInfo, ElectionHandle, ElectionReason, ElectionView, ForeignKey, InertReason,
-    MetricEvent, MetricsSink, OperationKind, Pause, PublisherErrorKind, PublisherName, VoterChangeStage,
-    VoterErrorKind, VoterStanding, WorkEnd, end_reason_str, reset_kind_str, shared_node, voter_change,
+use crate::report::metrics_sink::{
+    AttemptResult, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_reason_str, reset_kind_str,
 };
+use crate::report::publisher_labels::{PublisherErrorKind, PublisherName};
+use crate::report::shared_node::shared_node;
+use crate::report::status::{ForeignKey, InertReason, Pause, VoterStanding};
+use crate::report::voter_change::{VoterChangeStage, voter_change};
+use crate::state::candidate_info::CandidateInfo;
+use crate::state::handle::ElectionHandle;
+use crate::state::view::ElectionView;
 
 const RESETS: [ResetKind; 3] = [ResetKind::First, ResetKind::Forgotten, ResetKind::Unreadable];
 const STAGES: [VoterChangeStage; 3] =

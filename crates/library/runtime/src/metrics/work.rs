@@ -2,11 +2,12 @@
 
 use prometheus::Gauge;
 use quorate_proto::Moment;
+use quorate_work_contract::WorkState;
 
 use super::elections::count;
 use super::families::Families;
 use super::series::{MetricResult, bool_value};
-use crate::{ElectionHandle, WorkState};
+use crate::state::handle::ElectionHandle;
 
 pub(super) struct WorkSeries {
     states: Vec<(WorkState, Gauge)>,

@@ -1,0 +1,325 @@
+//! An entry of the history, with a typed ending and real times. Both become text only in JSON, and in the
+//! public [`Tenure`]. The steering crate stores the entries at the voters.
+
+pub(crate) mod cause;
+mod explanation;
+mod wall_time;
+
+use std::time::Duration;
+
+use quorate_proto::Term;
+pub use quorate_proto::{Ending, EndingKind};
+use quorate_work_contract::FailureCause;
+use serde::{Deserialize, Serialize, Serializer};
+
+pub use self::cause::{Cause, CauseLabel};
+pub use self::wall_time::WallTime;
+use super::status::Tenure;
+
+/// How the lease came free before a leadership.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Succession {
+    /// No previous leader was seen, or this candidate's own lease lapsed.
+    Unknown,
+    /// The previous leader released the lease.
+    Released,
+    /// The lease of this term expired.
+    Expired(Term),
+}
+
+/// The value of [`Tenure::cut_off`] if the leader's whole container was killed.
+const CONTAINER_KILLED: &str = "container killed";
+/// A shorter time without a leader implies a release. Entries that Quorate 0.4.0 and earlier stored do not say
+/// so themselves.
+const MIN_EXPIRY_MS: f64 = 1000.0;
+
+/// One leadership. The JSON of this struct is the format at the voters.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[expect(missing_docs, reason = "`Tenure` explains the fields")]
+pub struct HistoryEntry {
+    pub election: String,
+    pub identity: String,
+    pub cluster: Option<String>,
+    pub term: Term,
+    pub from: WallTime,
+    pub to: Option<WallTime>,
+    /// Only ever inferred, from the next entry.
+    #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
+    pub ended_before: Option<WallTime>,
+    #[serde(default, with = "ending_word")]
+    pub ended: Option<Ending>,
+    pub by: Option<String>,
+    pub nobody_led_ms: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exit_code: Option<u8>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cut_off: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub revision: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub job: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rollout: Option<bool>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub after_release: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expired_term: Option<Term>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
+    /// How the work failed, in a fixed sentence. Quorate 0.9.0 stores and reads only this, and no cause.
+    #[serde(rename = "failure", skip_serializing_if = "Option::is_none")]
+    pub failure_message: Option<String>,
+    /// The cause, if it does not follow from the other fields. [`Self::cause`] has it in every case.
+    #[serde(rename = "cause", default, deserialize_with = "cause::deserialize_if_known")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub recorded_cause: Option<Cause>,
+}
+
+impl HistoryEntry {
+    /// When the leadership ended at the latest.
+    #[must_use]
+    pub fn end(&self) -> Option<WallTime> {
+        self.to.or(self.ended_before)
+    }
+
+    /// Whether the leadership has ended without its leader recording why. The leader has crashed, or has
+    /// released its lease and could not write. The next two methods tell these apart.
+    #[must_use]
+    pub fn is_expired(&self) -> bool {
+        self.ended == Some(Ending::Expired)
+    }
+
+    /// The rule of churn: an expired leader has crashed, unless its successor has seen a release or took over
+    /// within a second.
+    #[must_use]
+    pub fn is_crash_for_churn(&self, next: Option<&Self>) -> bool {
+        let follows_release = |next: &Self| {
+            // After a brief leadership, `next` may still name the term that expired before that one.
+            next.after_release
+                || next.expired_term < Some(self.term)
+                    && next.nobody_led_ms.is_some_and(|ms| ms < MIN_EXPIRY_MS)
+        };
+        self.is_expired() && !next.is_some_and(follows_release)
+    }
+
+    /// The rule of `quorate_unplanned_change_timestamp_seconds`: an expired leader has crashed, unless its
+    /// successor took over within half the TTL, and so did not wait for the lease to expire.
+    #[must_use]
+    pub fn is_crash_for_unplanned_changes(&self, next: Option<&Self>, ttl: Duration) -> bool {
+        let gap_ms = next.and_then(|next| next.nobody_led_ms);
+        self.is_expired() && gap_ms.is_none_or(|ms| ms / 1e3 >= ttl.as_secs_f64() / 2.0)
+    }
+
+    /// Infers the end of this leadership from the next one of the election, if the leader has recorded none.
+    pub fn infer_end_from(&mut self, next: &Self) {
+        if self.to.is_some() {
+            return;
+        }
+        let gap = next.nobody_led_ms.map(|ms| Duration::from_secs_f64(ms.clamp(0.0, 1e12) / 1e3));
+        self.to = gap.and_then(|gap| next.from.since_1970().checked_sub(gap)).map(WallTime::after_1970);
+        self.ended_before = self.to.is_none().then_some(next.from);
+        self.ended = Some(Ending::Expired);
+    }
+
+    /// Counts the time without a leader from the last sign of life of the `previous` leader's client. This leader
+    /// has measured only the time since the agent's release.
+    pub fn count_gap_from_silent_client(&mut self, previous: &Self) {
+        if let (Some(Cause::ClientSilent), Some(end)) = (&previous.recorded_cause, previous.to)
+            && let Some(gap) = self.from.since(end)
+        {
+            self.nobody_led_ms = Some(gap.div_duration_f64(Duration::from_millis(1)));
+        }
+    }
+
+    /// Undoes [`Self::infer_end_from`].
+    pub fn clear_inferred_end(&mut self) {
+        if self.is_expired() {
+            (self.to, self.ended_before, self.ended) = (None, None, None);
+        }
+    }
+
+    /// Whether the leadership ended because the leader's container was killed.
+    #[must_use]
+    pub fn was_container_killed(&self) -> bool {
+        self.cut_off.as_deref() == Some(CONTAINER_KILLED)
+    }
+
+    /// Records that the leader's container was killed soon after `last_renewal`, which is a fault.
+    pub fn end_as_killed_container(&mut self, last_renewal: WallTime) {
+        self.to = Some(last_renewal);
+        self.ended = Some(Ending::Lapsed);
+        self.cut_off = Some(CONTAINER_KILLED.to_owned());
+    }
+
+    /// What caused the end of the leadership; `None` if it has not ended.
+    #[must_use]
+    pub fn cause(&self) -> Option<Cause> {
+        let ending = self.ended.as_ref()?;
+        if let Some(cause) = &self.recorded_cause {
+            return Some(cause.clone());
+        }
+        let failure = self.failure_message.as_deref().and_then(failure_from_message);
+        Some(match ending {
+            Ending::Lapsed if self.was_container_killed() => Cause::ContainerKilled,
+            Ending::Lapsed | Ending::Expired | Ending::Unknown(_) => Cause::Unknown,
+            Ending::Lost => Cause::UNNAMED_VOTERS,
+            Ending::ClockDiverged | Ending::ClockStood => Cause::Clock,
+            Ending::Unready => Cause::Unready,
+            Ending::Pause | Ending::Switchover => Cause::Operator,
+            Ending::Failback | Ending::Balance | Ending::Trial | Ending::Completed => Cause::Planned,
+            Ending::Failed => {
+                let exit = self.exit_code.filter(|&code| code != 0).map(|code| FailureCause::Exit { code });
+                Cause::Work { failure: failure.or(exit).unwrap_or(FailureCause::Other) }
+            }
+            Ending::Shutdown | Ending::Resigned | Ending::Interrupted => match (failure, self.rollout) {
+                (Some(failure), _) => Cause::Work { failure },
+                (None, Some(true)) => Cause::Rollout,
+                _ if *ending == Ending::Resigned && self.exit_code == Some(0) => Cause::Exited,
+                (None, Some(false)) => Cause::Eviction,
+                (None, None) => Cause::Stopped,
+            },
+        })
+    }
+
+    /// The entry as the library, `/status` and the JSON of the commands show it.
+    #[must_use]
+    pub fn to_tenure(&self) -> Tenure {
+        let cause = self.cause();
+        let failure = match &cause {
+            Some(Cause::Work { failure }) if is_worth_recording(*failure) => Some(failure.message()),
+            _ => self.failure_message.clone(),
+        };
+        Tenure {
+            election: self.election.clone(),
+            identity: self.identity.clone(),
+            cluster: self.cluster.clone(),
+            term: self.term,
+            from: self.from.to_string(),
+            to: self.to.map(|time| time.to_string()),
+            ended_before: self.ended_before.map(|time| time.to_string()),
+            ended: self.ended.as_ref().map(|ending| ending.word().to_owned()),
+            by: self.by.clone(),
+            nobody_led_ms: self.nobody_led_ms,
+            exit_code: self.exit_code,
+            cut_off: self.cut_off.clone(),
+            revision: self.revision.clone(),
+            job: self.job.clone(),
+            rollout: self.rollout,
+            after_release: self.after_release,
+            expired_term: self.expired_term,
+            address: self.address.clone(),
+            failure,
+            cause,
+            explanation: self.explanation(),
+        }
+    }
+
+    /// Serializes an entry as its [`Tenure`], for `serialize_with`.
+    ///
+    /// # Errors
+    ///
+    /// If the serializer fails.
+    pub fn serialize_as_tenure<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        self.to_tenure().serialize(to)
+    }
+}
+
+/// Whether a failure says more than the ending and the exit code of its entry.
+pub(crate) fn is_worth_recording(failure: FailureCause) -> bool {
+    !matches!(failure, FailureCause::Exit { .. } | FailureCause::Other)
+}
+
+fn failure_from_message(message: &str) -> Option<FailureCause> {
+    match message {
+        "the postStart hook failed" => Some(FailureCause::PostStartHook),
+        "the startup probe failed" => Some(FailureCause::StartupProbe),
+        "the liveness probe failed" => Some(FailureCause::LivenessProbe),
+        "the health check failed" => Some(FailureCause::HealthCheck { detail: None }),
+        _ => None,
+    }
+}
+
+mod ending_word {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use super::Ending;
+    use crate::report::events::printable;
+
+    #[expect(clippy::ref_option, reason = "serde calls it with a reference")]
+    pub(crate) fn serialize<S: Serializer>(ending: &Option<Ending>, to: S) -> Result<S::Ok, S::Error> {
+        ending.as_ref().map(Ending::word).serialize(to)
+    }
+
+    /// The word is untrusted, and is made printable.
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Ending>, D::Error> {
+        Ok(Option::<String>::deserialize(from)?.map(|word| Ending::from_word(&printable(&word))))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+
+    #[test]
+    fn entry_and_tenure_keep_stored_bytes_also_with_ending_of_later_version() {
+        for word in Ending::KNOWN.iter().map(Ending::word).chain(["of a later version"]) {
+            let stored = format!(
+                r#"{{"election":"a","identity":"b","cluster":"c","term":7,"from":"2026-01-02T03:04:05.000Z","to":"2026-01-02T03:04:06.070Z","ended":"{word}","by":"d","nobodyLedMs":3.1,"exitCode":1,"cutOff":"killed","revision":"e","job":"f","rollout":false,"afterRelease":true,"expiredTerm":6,"address":"g","failure":"h"}}"#
+            );
+            let entry: HistoryEntry = serde_json::from_str(&stored).unwrap();
+            assert_eq!(serde_json::to_string(&entry).unwrap(), stored);
+            let shown = Tenure { cause: None, explanation: None, ..entry.to_tenure() };
+            assert_eq!(serde_json::to_string(&shown).unwrap(), stored);
+        }
+    }
+
+    fn ended(word: &str, fields: &str) -> HistoryEntry {
+        let start = r#""election":"a","identity":"b","term":7,"from":"2026-01-02T03:04:05.000Z""#;
+        serde_json::from_str(&format!(r#"{{{start},"ended":"{word}"{fields}}}"#)).unwrap()
+    }
+
+    #[test]
+    fn cause_of_later_version_leaves_entry_readable() {
+        for cause in [r#"{"kind":"comet","size":3}"#, r#"{"kind":"stall","ms":"long"}"#, "7", "null"] {
+            assert_eq!(ended("lapsed", &format!(r#","cause":{cause}"#)).cause(), Some(Cause::Unknown));
+        }
+        let extended = ended("lapsed", r#","cause":{"kind":"stall","ms":5,"swapping":true}"#);
+        assert_eq!(extended.cause(), Some(Cause::Stall { ms: 5 }));
+        let later = ended("failed", r#","cause":{"kind":"work","failure":{"kind":"comet"}}"#);
+        assert_eq!(later.cause(), Some(Cause::Work { failure: FailureCause::Other }));
+    }
+
+    #[test]
+    fn stored_ends_are_explained() {
+        let voters = r#","cause":{"kind":"voters","silent":["a","b","\u001b"],"failing":["d"]}"#;
+        for (word, fields, expected) in [
+            (
+                "lapsed",
+                voters,
+                r"voters a, b and \u{1b} did not answer in time; voter d answered with errors",
+            ),
+            ("lapsed", r#","cause":{"kind":"stall","ms":6789}"#, "stalled for at least 6.7 s"),
+            ("lapsed", r#","cutOff":"container killed""#, "the leader's container was killed"),
+            ("lapsed", "", "unknown: the lease was not renewed in time"),
+            ("lost", "", "too few voters renewed the lease"),
+            ("failed", r#","exitCode":137"#, "the command failed (exit code 137, as after SIGKILL)"),
+            ("failed", r#","exitCode":1,"failure":"the startup probe failed""#, "the startup probe failed"),
+            ("shutdown", r#","rollout":false"#, "the pod was evicted"),
+            ("shutdown", r#","rollout":true"#, "a rollout replaced the pod"),
+            ("resigned", r#","rollout":false,"exitCode":0"#, "exited without an error"),
+            ("switchover", r#","by":"ann""#, "ann asked for a switchover"),
+            ("comet", "", "unknown to this version"),
+        ] {
+            let explanation = ended(word, fields).explanation().unwrap();
+            assert!(explanation.contains(expected), "{word}{fields}: {explanation}");
+        }
+    }
+
+    #[test]
+    fn stored_ending_is_made_printable() {
+        let ending = ending_word::deserialize(serde_json::json!("\u{1b}[2J")).unwrap();
+        assert_eq!(ending.unwrap().word(), r"\u{1b}[2J");
+    }
+}
