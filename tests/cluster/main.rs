@@ -23,6 +23,7 @@ mod installation {
     mod commands;
     pub mod documented;
     mod first_steps;
+    mod guides;
     mod installed;
     mod readme;
     mod two_releases;
