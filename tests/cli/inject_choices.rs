@@ -151,7 +151,7 @@ fn trial_is_not_announced_under_recreate() {
 /// Runs the plugin's command line. A shell function stands in for Helm, which the first tier lacks.
 #[test]
 fn argo_cd_plugin_passes_traffic_flag() {
-    let mut pages = blocks("kubernetes/platforms.md", "yaml").into_iter();
+    let mut pages = blocks("appendix/kubernetes.md", "yaml").into_iter();
     let plugin = pages.find(|block| block.contains("ConfigManagementPlugin")).unwrap();
     let plugin: Value = serde_yaml::from_str(&plugin).unwrap();
     let line = plugin["spec"]["generate"]["args"][0].as_str().unwrap().replace("REGISTRY", "registry");

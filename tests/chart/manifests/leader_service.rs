@@ -155,7 +155,7 @@ fn example_routes_by_label_and_has_ready_standbys() {
 
 #[test]
 fn documented_fallback_needs_no_role_and_keeps_leader_service() {
-    let guide = page("kubernetes/install.md");
+    let guide = page("appendix/kubernetes.md");
     let remedy = guide.lines().find(|row| row.contains("RBAC permissions not currently held")).unwrap();
     let flags = remedy.split('`').filter(|code| code.starts_with("--set ")).flat_map(str::split_whitespace);
     let flags: Vec<_> = flags.chain(BUNDLED_VOTERS).collect();

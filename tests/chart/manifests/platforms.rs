@@ -1,4 +1,5 @@
-//! What docs/kubernetes/platforms.md says about platforms and service meshes, checked on rendered manifests.
+//! What docs/kubernetes/platforms.md and docs/appendix/kubernetes.md say about platforms and service meshes,
+//! checked on rendered manifests.
 
 use std::fs;
 
@@ -9,9 +10,11 @@ use crate::harness::{
 };
 use crate::library::sidecar::ParentChart;
 
-/// What a block of the page configures, below this heading.
+/// What a block of these pages configures, below this heading.
 fn block(heading: &str) -> Value {
-    let page = fs::read_to_string(repo_root().join("docs/kubernetes/platforms.md")).unwrap();
+    let page = ["docs/kubernetes/platforms.md", "docs/appendix/kubernetes.md"]
+        .map(|path| fs::read_to_string(repo_root().join(path)).unwrap())
+        .concat();
     let section = page.split_once(&format!("\n{heading}\n")).unwrap_or_else(|| panic!("no {heading}")).1;
     let block = section.split_once("```yaml\n").unwrap().1.split_once("```").unwrap().0;
     serde_yaml::from_str(block).unwrap()

@@ -151,7 +151,7 @@ fn documented_limits_help_under_quota() {
     });
     assert!(namespace.pods("app.kubernetes.io/instance=leader").is_empty());
 
-    let guide = page("kubernetes/install.md");
+    let guide = page("appendix/kubernetes.md");
     let remedy = guide.lines().find(|row| row.contains("`failed quota`")).unwrap();
     let flags: Vec<&str> = remedy.split('`').filter(|code| code.starts_with("--set ")).collect();
     reader.paste(&installation().replace("# --set", &format!("{} #", flags.join(" "))));

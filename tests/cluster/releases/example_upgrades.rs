@@ -46,7 +46,7 @@ fn documented_fallback_routes_to_leader_for_namespace_admin() {
     let example =
         Example::install(&namespace, "helm-4", "kubectl create rolebinding a --clusterrole=admin --user=a");
     let install = format!("{UPGRADE} --kube-as-user=a");
-    let guide = page("kubernetes/install.md");
+    let guide = page("appendix/kubernetes.md");
     let refusal = "is attempting to grant RBAC permissions not currently held";
     assert!(example.error(&install).contains(refusal));
 

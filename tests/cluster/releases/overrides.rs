@@ -184,7 +184,7 @@ fn prefix_does_not_move_under_injected_pods() {
     }
 }
 
-/// The steps of docs/kubernetes/platforms.md, for `kubectl apply`.
+/// The steps of docs/appendix/kubernetes.md, for `kubectl apply`.
 #[test]
 #[ignore = "tier 3"]
 fn documented_steps_move_override_in_rendered_manifests() {

@@ -407,7 +407,8 @@ fn policy_admits_mention_of_exec_in_other_namespaces_and_manual_lists_those_pods
         create_from(own, name, injected).unwrap();
     }
 
-    let block = blocks("reference/webhook.md", "sh").into_iter().find(|block| block.contains("awk")).unwrap();
+    let block =
+        blocks("appendix/kubernetes.md", "sh").into_iter().find(|block| block.contains("awk")).unwrap();
     let path = format!("{}/.tools/cluster/bin:{}", env!("CARGO_MANIFEST_DIR"), env::var("PATH").unwrap());
     let listed = stdout_of(Command::new("bash").args(["-o", "pipefail", "-c", &block]).env("PATH", path));
     let is_listed =
