@@ -5,6 +5,7 @@
 //! has lost the script or is sharded, the connection repairs that cause. The queue in `batches` then repeats
 //! its own requests, because only the queue knows their order.
 
+pub(crate) mod address_states;
 mod admin;
 pub(crate) mod batches;
 pub(crate) mod lanes;
@@ -13,6 +14,7 @@ pub(crate) mod login;
 mod marker;
 mod members;
 mod moved_address;
+pub(crate) mod primary_info;
 pub(crate) mod products;
 mod scripts;
 mod sharding;
@@ -32,21 +34,20 @@ use redis::{
 };
 use tokio::task::AbortHandle;
 
+use self::address_states::AddressStates;
 use self::batches::Batches;
 use self::liveness::Liveness;
+use self::primary_info::PrimaryInfo;
 pub use self::scripts::operations_script;
 use self::scripts::{NOTES, OPERATIONS, QUEUE, ScriptText, ScriptTexts};
 pub(super) use self::scripts::{PROBE, REMOVE, SURVEY, Script};
 use self::sharding::KeyLayout;
 use crate::error::{VoterError, VoterErrorKind};
-use crate::link::connector::PrimaryInfo;
-use crate::operations::moved_address::AddressStates;
-use crate::operations::request::ScopedRequest;
 use crate::scope::Scope;
 use crate::settings::Endpoint;
 use crate::settings::secret::Secret;
 use crate::transport::Stream;
-use crate::wire;
+use crate::wire::{self, ScopedRequest};
 
 /// How many commands the connection's buffer holds. Further commands wait for room, within their own
 /// timeouts.

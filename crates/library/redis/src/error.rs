@@ -6,12 +6,12 @@
 mod commands;
 mod hidden_info;
 mod server;
+pub(crate) mod tls;
 
 use quorate_proto::words;
 use std::fmt;
 
 pub(super) use self::server::is_cross_slot;
-use crate::transport::tls;
 
 /// Why a voter did not respond, or responded that it is a replica or has another configuration. Displays as
 /// the problem and its remedy.

@@ -8,13 +8,14 @@ use std::sync::Arc;
 
 use quorate_proto::hash_bucket_of;
 
-pub(super) use self::keys::{KeyNames, Keys};
+use self::keys::{KeyNames, Keys};
 use self::voter_lists::VoterLists;
-use crate::operations::admin::format_1;
 use crate::settings::naming;
 
 /// The key prefix unless one is configured.
 pub const DEFAULT_KEY_PREFIX: &str = "quorate";
+/// The last part of the key of an election's record in the old storage format 1.
+pub(crate) const OLD_RECORD_SUFFIX: &str = "record";
 
 /// One election at one voter: names and keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,7 +49,7 @@ impl Scope {
             election,
             memory: &[key_prefix, ":memory"].concat(),
             group: &format!(":rest:{:03x}", hash_bucket_of(election)),
-            record: &key(format_1::KEY_SUFFIX),
+            record: &key(OLD_RECORD_SUFFIX),
             lease: &key("lease"),
             notification: &key("hint"),
         };
@@ -73,6 +74,22 @@ impl Scope {
     pub fn for_election(&self, election: &str) -> Self {
         let key_prefix = self.prefix().strip_suffix(':').unwrap_or_default();
         Self::with_lists(key_prefix, election, Arc::clone(&self.keys.lists), &self.voter)
+    }
+
+    /// A scope for all elections of the key prefix, like an election without a name. The scope's
+    /// [listeners](crate::Voter::listen) are notified when notes change.
+    #[must_use]
+    pub fn for_prefix(&self) -> Self {
+        let key = |what| self.key("", what);
+        let texts = KeyNames {
+            election: "",
+            memory: self.keys.memory(),
+            group: self.keys.group(),
+            record: &key(OLD_RECORD_SUFFIX),
+            lease: &key("lease"),
+            notification: &key("hint"),
+        };
+        Self { keys: Arc::new(Keys::new(Arc::clone(self.lists()), texts)), voter: Arc::clone(&self.voter) }
     }
 
     /// Whether requests of both scopes can share a command: their key prefix, list of voters and voter name

@@ -31,7 +31,7 @@ pub struct VoterSettings {
     /// an election use the same value.
     pub trust: TrustServers,
     /// Whether the voter is listed in `voters`, in `formerVoters`, or in both.
-    pub listed: crate::Listed,
+    pub listed: Listed,
 }
 
 impl VoterSettings {
@@ -39,6 +39,18 @@ impl VoterSettings {
     pub(super) fn username(&self) -> &str {
         self.credentials.username.as_deref().unwrap_or("default")
     }
+}
+
+/// Whether the voter is listed in `voters`, in `formerVoters`, or in both.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Listed {
+    /// The voter is only in `voters`.
+    #[default]
+    Present,
+    /// The voter is only in `formerVoters`.
+    Former,
+    /// The voter is in both `voters` and `formerVoters`.
+    Both,
 }
 
 /// The address of a voter and the database to use. Displays as a URL without user and password.

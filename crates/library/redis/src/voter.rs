@@ -1,30 +1,23 @@
 //! [`Voter`], the handle through which all elections of a process use one configured server.
-//!
-//! The handle chooses the connection for its key prefix. The state is in the parts of [`ConnectedVoter`],
-//! which all clones share.
 
-pub(crate) mod release_retry_queue;
+mod release_retry_queue;
 pub(crate) mod warnings;
 
 use std::collections::BTreeMap;
 use std::pin::pin;
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{Ballot, ClockReading, Instance, KnownVoter, VoterRequest, VoterResponse};
 use tokio::sync::{mpsc, oneshot};
 
-use self::release_retry_queue::PendingRelease;
+use self::release_retry_queue::{PendingRelease, ReleaseRetryQueue};
 use self::warnings::Warnings;
-use crate::connection::VoterConnection;
 use crate::error::{VoterError, VoterErrorKind};
-use crate::link::connector::{Connector, ServerKind};
-use crate::link::group::{GroupSurvey, PrimaryLocator};
-use crate::link::shared_connection::{
-    CONNECT_STEP_TIMEOUT, CONNECT_TIMEOUT, CONNECT_TIMEOUT_FACTOR, ConnectResult, ConnectedVoter,
-};
+use crate::link::Link;
+use crate::link::group::GroupSurvey;
+use crate::link::shared_connection::{CONNECT_STEP_TIMEOUT, CONNECT_TIMEOUT, CONNECT_TIMEOUT_FACTOR};
 use crate::link::shared_log::SharedLog;
 use crate::link::subscriptions::Notification;
 use crate::lock;
@@ -33,129 +26,92 @@ use crate::operations::inspection::{Backend, Inspection, Inspector, backends};
 use crate::operations::notes::{Note, NotesKey, NotesRequest};
 use crate::operations::queue::Ticket;
 use crate::operations::request::Call;
-use crate::scope::voter_lists::Listed;
-use crate::scope::{DEFAULT_KEY_PREFIX, Scope};
-use crate::settings::{Address, Group, VoterSettings};
+use crate::scope::Scope;
+use crate::scope::voter_lists::VoterLists;
+use crate::settings::{Address, Listed, VoterSettings};
 use crate::wire::reply::Reply;
-
-/// How many round trips a timeout allows after it has been extended for a slow voter. The first call of a
-/// script takes three round trips, because it loads the script. One more is margin.
-const ROUND_TRIPS_IN_TIMEOUT: u32 = 4;
-/// The maximum factor by which a timeout grows for a slow voter. The default timeout can reach 4 s, which
-/// allows for round trips of a second.
-const MAX_TIMEOUT_FACTOR: u32 = 8;
 
 /// A handle to one configured Redis server. Clones are cheap, and share the connection.
 #[derive(Clone)]
 pub struct Voter {
-    pub(super) root: Arc<ConnectedVoter>,
-    pub(super) key_prefix: Arc<str>,
+    link: Link,
+    release_retries: Arc<Mutex<ReleaseRetryQueue>>,
 }
 
 impl Voter {
     /// Creates a voter for the default key prefix. The first request opens the connection.
     #[must_use]
     pub fn new(settings: VoterSettings) -> Self {
-        let Address::Group(group) = &settings.endpoint.address else {
-            return Self::with_kind(settings, ServerKind::Standalone);
-        };
-        let group = Group::clone(group);
-        if group.primary_name.is_some() {
-            let members = PrimaryLocator::new(group, &settings.credentials, None);
-            return Self::with_kind(settings, ServerKind::DiscoveredPrimary(Arc::new(members)));
-        }
-        let voter = Self::with_kind(settings, ServerKind::Standalone);
-        voter.root.connector.is_cluster.store(true, Ordering::Relaxed);
-        voter
-    }
-
-    pub(super) fn with_kind(settings: VoterSettings, kind: ServerKind) -> Self {
-        Self {
-            root: Arc::new(ConnectedVoter::new(Connector::new(settings, kind, Arc::default()))),
-            key_prefix: DEFAULT_KEY_PREFIX.into(),
-        }
+        Self { link: Link::new(settings), release_retries: Arc::default() }
     }
 
     /// Returns a handle to this voter for another key prefix. Both handles share the connection, unless the
     /// voter is a cluster.
     #[must_use]
     pub fn for_prefix(&self, key_prefix: &str) -> Self {
-        Self { root: Arc::clone(&self.root), key_prefix: key_prefix.into() }
-    }
-
-    /// The shared state whose connection serves this handle's key prefix.
-    pub(super) fn shared(&self) -> Arc<ConnectedVoter> {
-        if self.is_cluster() {
-            self.root.for_cluster_prefix(&self.key_prefix)
-        } else {
-            Arc::clone(&self.root)
-        }
-    }
-
-    pub(super) fn settings(&self) -> &VoterSettings {
-        &self.root.connector.settings
+        Self { link: self.link.for_prefix(key_prefix), release_retries: Arc::clone(&self.release_retries) }
     }
 
     /// Whether the voter is a cluster. With an ordinary URL, a cluster is detected only by the first request.
     #[must_use]
     pub fn is_cluster(&self) -> bool {
-        self.root.connector.is_cluster.load(Ordering::Relaxed)
+        self.link.is_cluster()
     }
 
     /// Asks each Sentinel or cluster node for the primary. Returns `None` for a standalone server, and for a
     /// cluster that is not [detected](Self::is_cluster) yet.
     pub async fn survey_group(&self, timeout: Duration) -> Option<GroupSurvey> {
-        Some(self.shared().connector.kind.members()?.survey(timeout).await)
+        Some(self.link.shared().connector.kind.members()?.survey(timeout).await)
     }
 
     /// The voter's name in the configuration.
     #[must_use]
     pub fn name(&self) -> &str {
-        &self.settings().name
+        &self.link.settings().name
     }
 
     /// The server's URL without a login.
     #[must_use]
     pub fn url(&self) -> String {
-        self.settings().endpoint.to_string()
+        self.link.settings().endpoint.to_string()
     }
 
     /// The server's address.
     #[must_use]
     pub fn address(&self) -> &Address {
-        &self.settings().endpoint.address
+        self.link.address()
     }
 
     /// The setting `trustServers`: which guarantees of the server are assumed without a check. All voters of
     /// an election use the same value.
     #[must_use]
     pub fn trust(&self) -> quorate_proto::TrustServers {
-        self.settings().trust
+        self.link.settings().trust
     }
 
     /// Whether the voter is listed in `voters`, in `formerVoters`, or in both.
     #[must_use]
     pub fn listed(&self) -> Listed {
-        self.settings().listed
+        self.link.settings().listed
     }
 
     /// The user that logs in at the server.
     #[must_use]
     pub fn username(&self) -> &str {
-        self.settings().username()
+        self.link.settings().username()
     }
 
     /// The record of logged messages about this voter, with which the elections of a process avoid duplicate
     /// lines.
     #[must_use]
     pub fn log(&self) -> Arc<SharedLog> {
-        Arc::clone(&self.root.log)
+        Arc::clone(&self.link.root.log)
     }
 
     /// Returns when the host name of this voter is resolved, or after `max_wait`. For callers that send a
     /// single request; a candidate need not wait, because it retries.
     pub async fn pre_resolve(&self, max_wait: Duration) {
-        let shared = self.shared();
+        let shared = self.link.shared();
         let looking_up = async {
             match shared.connector.kind.members() {
                 Some(members) => members.pre_resolve().await,
@@ -172,26 +128,26 @@ impl Voter {
     /// failed.
     #[must_use]
     pub fn known(&self, scope: &Scope) -> Option<KnownVoter> {
-        lock(&self.shared().known).info(scope)
+        lock(&self.link.shared().known).info(scope)
     }
 
     /// The shortest round-trip time on the open connection. Unlike the latest round trip, the minimum does
     /// not grow when this host is busy.
     #[must_use]
     pub fn shortest_round_trip(&self) -> Option<Duration> {
-        Some(self.shared().connected()?.liveness.round_trip())
+        Some(self.link.shared().connected()?.liveness.round_trip())
     }
 
     /// Whether the last request to this voter has failed.
     #[must_use]
     pub fn is_silent(&self) -> bool {
-        lock(&self.shared().known).failure.is_some()
+        lock(&self.link.shared().known).failure.is_some()
     }
 
     /// Why the last request to this voter has failed, if it has.
     #[must_use]
     pub fn failure(&self) -> Option<VoterError> {
-        lock(&self.shared().known).failure.clone()
+        lock(&self.link.shared().known).failure.clone()
     }
 
     /// Returns the voter's clock from another election's poll in this `interval`, so that the caller can skip
@@ -199,13 +155,13 @@ impl Voter {
     /// been lost since.
     #[must_use]
     pub fn share_poll(&self, scope: &Scope, instance: Instance, interval: Duration) -> Option<ClockReading> {
-        lock(&self.shared().known).share_poll(scope, instance, interval)
+        lock(&self.link.shared().known).share_poll(scope, instance, interval)
     }
 
     /// Problems that this election has with the voter although requests are answered.
     #[must_use]
     pub fn warnings(&self, scope: &Scope) -> Warnings {
-        let shared = self.shared();
+        let shared = self.link.shared();
         let notifications = shared.subscriptions.failure(scope.keys.notification()).map(Box::new);
         let checks_fail_until = *lock(&shared.checks_fail_until);
         Warnings {
@@ -214,6 +170,7 @@ impl Voter {
             subscription: notifications,
             password: shared.connector.authenticator.password_error().map(Box::new),
             hidden_sentinels: self
+                .link
                 .root
                 .connector
                 .kind
@@ -241,8 +198,8 @@ impl Voter {
     ) -> Reply {
         loop {
             let mut call = Call::new(scope, request, timeout);
-            let outcome = call.send(self, who).await;
-            let reply = call.finish(self, outcome);
+            let outcome = call.send(&self.link, who).await;
+            let reply = call.finish(&self.link, outcome);
             let VoterResponse::LaterList(version) = reply.response else { return reply };
             scope.lists().follow(version);
             if request.list.is_some() {
@@ -257,10 +214,11 @@ impl Voter {
     pub async fn connect(&self, timeout: Duration) {
         let began = clock::now().at;
         let step_timeout = timeout.max(CONNECT_STEP_TIMEOUT);
-        let mut connecting = pin!(self.connection(timeout.max(CONNECT_TIMEOUT / CONNECT_TIMEOUT_FACTOR)));
+        let mut connecting =
+            pin!(self.link.connection(timeout.max(CONNECT_TIMEOUT / CONNECT_TIMEOUT_FACTOR)));
 
         let error = loop {
-            let last_connect_progress = self.shared().connector.last_connect_progress().latest(began);
+            let last_connect_progress = self.link.shared().connector.last_connect_progress().latest(began);
             // A server that has been slow so far gets more time.
             let deadline =
                 last_connect_progress.plus(step_timeout + last_connect_progress.leader_elapsed(began));
@@ -271,9 +229,10 @@ impl Voter {
                 Err(_) if !left.is_zero() => {}
                 // Record no error here: the first request reports which Sentinels or cluster nodes do not
                 // respond.
-                Err(_) if self.shared().connector.kind.members().is_some() => return,
+                Err(_) if self.link.shared().connector.kind.members().is_some() => return,
                 Err(_) => {
                     break self
+                        .link
                         .shared()
                         .connector
                         .dialer
@@ -282,54 +241,20 @@ impl Voter {
             }
         };
 
-        lock(&self.shared().known).failed(&error, began);
+        lock(&self.link.shared().known).failed(&error, began);
     }
 
     /// Whether a connection is open, and is not suspected to be dead.
     #[must_use]
     pub fn is_connected(&self) -> bool {
-        self.shared().healthy_connection().is_some()
+        self.link.shared().healthy_connection().is_some()
     }
 
     /// Returns `timeout`, extended if the voter's last response was slow. Use only for requests on which no
     /// lease depends.
     #[must_use]
     pub fn adapted_timeout(&self, timeout: Duration) -> Duration {
-        let Some(connection) = self.shared().healthy_connection() else { return timeout };
-        let needed = connection.liveness.last_round_trip() * ROUND_TRIPS_IN_TIMEOUT;
-        needed.clamp(timeout, timeout.saturating_mul(MAX_TIMEOUT_FACTOR))
-    }
-
-    /// Returns the connection, and opens it if necessary. Connects again if the attempt reveals that an
-    /// ordinary URL leads to a cluster.
-    pub(super) async fn connection(&self, timeout: Duration) -> ConnectResult {
-        let before = self.shared();
-        match before.connection(timeout).await {
-            Err(_) if !Arc::ptr_eq(&before, &self.shared()) => self.shared().connection(timeout).await,
-            opened => opened,
-        }
-    }
-
-    /// Runs `operation` on the connection, within the [adapted](Self::adapted_timeout) timeout, connecting
-    /// included.
-    pub(super) async fn with_connection<T>(
-        &self,
-        timeout: Duration,
-        operation: impl AsyncFnOnce(&VoterConnection) -> Result<T, VoterError>,
-    ) -> Result<T, VoterError> {
-        let mut used = None;
-        let running = async {
-            let (connection, _) = used.insert((self.connection(timeout).await?, clock::now().at));
-            operation(connection).await
-        };
-        let result = tokio::time::timeout(self.adapted_timeout(timeout), running).await;
-        let result = result.unwrap_or_else(|_| {
-            Err(self.shared().connector.dialer.refine_error(VoterError::new(VoterErrorKind::Timeout)))
-        });
-        if let (Some((connection, sent)), Err(error)) = (&used, &result) {
-            self.shared().record_error(connection, error, *sent, timeout);
-        }
-        result.map_err(|error| error.for_user(self.username()))
+        self.link.adapted_timeout(timeout)
     }
 
     /// Retries a release in the background until the voter acknowledges it. Retries continue for `ttl`, and
@@ -346,8 +271,8 @@ impl Voter {
         ttl: Duration,
     ) -> oneshot::Receiver<()> {
         let (release, acknowledgement) =
-            PendingRelease::new(Arc::clone(&self.key_prefix), scope, ballot, timeout, ttl);
-        lock(&self.root.release_retries).add(release, self);
+            PendingRelease::new(Arc::clone(&self.link.key_prefix), scope, ballot, timeout, ttl);
+        lock(&self.release_retries).add(release, self);
         acknowledgement
     }
 
@@ -362,16 +287,16 @@ impl Voter {
         scope: &Scope,
         listener: mpsc::Sender<Box<Notification>>,
     ) -> Option<impl Future<Output = ()> + use<>> {
-        self.root.subscriptions.add_listener(scope, listener);
-        let mut task = self.shared().schedule_subscription_update(scope.keys.notification())?;
+        self.link.root.subscriptions.add_listener(scope, listener);
+        let mut task = self.link.shared().schedule_subscription_update(scope.keys.notification())?;
         Some(async move { while task.changed().await.is_ok() {} })
     }
 
     /// Removes a listener of this scope's releases. Removing the last listener ends the subscription.
     pub fn stop_listening(&self, scope: &Scope, listener: &mpsc::Sender<Box<Notification>>) {
         let channel = scope.keys.notification();
-        if self.shared().subscriptions.remove_listener(channel, listener) {
-            self.shared().schedule_subscription_update(channel);
+        if self.link.shared().subscriptions.remove_listener(channel, listener) {
+            self.link.shared().schedule_subscription_update(channel);
         }
     }
 
@@ -379,14 +304,14 @@ impl Voter {
     /// for all tickets that share the connection. A longer `round_trip` gives the waiter more time for its turn.
     #[must_use]
     pub fn ticket(&self, scope: &Scope, process: u64, number: u32, round_trip: Duration) -> Ticket {
-        Ticket::new(self, scope, process, number, round_trip)
+        Ticket::new(&self.link, scope, process, number, round_trip)
     }
 
     /// The ID that this voter's data had when this process last copied the other voters' notes (auxiliary
     /// texts) to it. The ID changes with each loss of data. The mutex is held during a copy.
     #[must_use]
     pub fn notes_synced_instance(&self) -> &tokio::sync::Mutex<Option<Instance>> {
-        &self.root.notes_synced_instance
+        &self.link.root.notes_synced_instance
     }
 
     /// Writes `notes` under the first key of `kinds`, and returns the notes of every key, newest first. Takes
@@ -416,14 +341,14 @@ impl Voter {
         writes: &[(&NotesKey, &[Note])],
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
-        NotesRequest::for_notes(writes)?.send(self, timeout).await
+        NotesRequest::for_notes(writes)?.send(&self.link, timeout).await
     }
 
     /// Reads the notes of `key` at the server to which the voter's address has moved, while this process stays on
     /// the former one. Returns none if no move is known, or that server does not respond within `timeout`.
     pub async fn notes_on_new_server(&self, scope: &Scope, key: &NotesKey, timeout: Duration) -> Vec<Note> {
         let reading = async {
-            let new = self.shared().connected()?.address.other_connection(scope)?;
+            let new = self.link.shared().connected()?.address.other_connection(scope)?;
             let request = NotesRequest::for_notes(&[(key, &[])]).ok()?;
             tokio::time::timeout(timeout, request.send_on(&new)).await.ok()?.ok()?.pop()
         };
@@ -444,14 +369,14 @@ impl Voter {
         timeout: Duration,
     ) -> Result<Vec<Note>, VoterError> {
         let key = NotesKey::of_members(scope, group);
-        Ok(NotesRequest::for_member(&key, member)?.send(self, timeout).await?.pop().unwrap_or_default())
+        Ok(NotesRequest::for_member(&key, member)?.send(&self.link, timeout).await?.pop().unwrap_or_default())
     }
 
     /// The operators' commands for the key prefix of `scope`. `timeout` limits each request, such as one page
     /// of a scan.
     #[must_use]
     pub fn admin<'a>(&'a self, scope: &'a Scope, timeout: Duration) -> Admin<'a> {
-        Admin { voter: self, scope, timeout }
+        Admin { link: &self.link, scope, timeout }
     }
 
     /// Inspects the server, for at most about `timeout`. Only the first call on a voter measures how long
@@ -461,12 +386,21 @@ impl Voter {
     ///
     /// Fails if the connection or an essential command fails. The error names the likely cause.
     pub async fn inspect(&self, scope: &Scope, timeout: Duration) -> Result<Inspection, VoterError> {
-        Inspector { voter: self, scope, timeout }.inspect().await
+        Inspector { link: &self.link, scope, timeout }.inspect().await
     }
 
     /// The servers that new connections reach within `timeout`, by `run_id`. Connections that fail are left
     /// out.
     pub async fn backends(&self, timeout: Duration) -> BTreeMap<String, Backend> {
-        backends::find(self.settings(), &self.key_prefix, timeout).await
+        backends::find(self.link.settings(), &self.link.key_prefix, timeout).await
+    }
+}
+
+impl VoterLists {
+    /// Creates the lists from voter handles, with their addresses.
+    #[must_use]
+    pub fn from_voters(voters: &[Voter]) -> Arc<Self> {
+        let addresses = voters.iter().map(|voter| voter.address().to_string()).collect();
+        Self::with_addresses(voters.iter().map(|voter| (voter.name(), voter.listed())), addresses)
     }
 }

@@ -36,7 +36,7 @@ use super::lanes::{Lane, PerLane};
 use super::{MAX_REPEATS, VoterConnection, timeout};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::lock;
-use crate::operations::request::ScopedRequest;
+use crate::wire::ScopedRequest;
 
 /// A command counts as slow if it takes longer than a round trip plus its timeout divided by this number.
 const SLOW_RESPONSE_TIMEOUT_DIVISOR: u32 = 4;

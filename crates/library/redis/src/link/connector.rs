@@ -1,16 +1,16 @@
 //! Opens a connection to each kind of server: a standalone server, a Sentinel or cluster node, or the primary
 //! that Sentinels or nodes report.
 
-use std::borrow::Cow;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use quorate_proto::{Moment, Primary, TrustServers};
+use quorate_proto::Moment;
 
 use super::group::{MemberInfo, PrimaryLocator, ask_node, own_id};
 use crate::connection::VoterConnection;
 use crate::connection::login::{Authenticator, PushHandler};
+use crate::connection::primary_info::PrimaryInfo;
 use crate::error::{Cause, VoterError, VoterErrorKind};
 use crate::lock;
 use crate::settings::secret::Secret;
@@ -52,57 +52,11 @@ impl ServerKind {
     }
 }
 
-/// What the Sentinels or cluster nodes reported about a connection's server when the connection was opened.
-#[derive(Clone, Default)]
-pub(crate) struct PrimaryInfo {
-    /// The primary that the Sentinels or cluster nodes have reported; `None` for a standalone server.
-    pub(crate) primary: Option<Primary<String>>,
-    /// The primary's configuration epoch, which grows with each failover, as a majority of the Sentinels or
-    /// nodes has reported it; 0 if the voter has no such witnesses.
-    pub(crate) epoch: u64,
-    /// The server's `run_id` as a Sentinel has last shown it. A Sentinel may learn it only after naming the
-    /// server.
-    run_id: Arc<Mutex<Option<String>>>,
-    /// The key prefix that serves as the hash tag; `None` outside a cluster.
-    pub(crate) key_prefix: Option<Arc<str>>,
-}
-
-impl PrimaryInfo {
-    fn new(named: &MemberInfo, group: &Group, key_prefix: Option<Arc<str>>) -> Self {
-        let primary = named.witness_report.primary.clone();
-        let epoch = if group.has_witnesses() { primary.epoch } else { 0 };
-        Self { primary: Some(primary), epoch, run_id: Arc::new(Mutex::new(named.run_id.clone())), key_prefix }
-    }
-
-    pub(crate) fn is_cluster(&self) -> bool {
-        self.key_prefix.is_some()
-    }
-
-    /// Translates a key to its name on this server. In a cluster the key prefix is the hash tag, so that all
-    /// its keys share a slot.
-    pub(crate) fn key<'a>(&self, key: &'a str) -> Cow<'a, str> {
-        let parts = self.key_prefix.as_deref().and_then(|prefix| Some((prefix, key.strip_prefix(prefix)?)));
-        parts.map_or(key.into(), |(prefix, rest)| format!("{{{prefix}}}{rest}").into())
-    }
-
-    /// Formats the primary's failover counter (`epoch`) as the script's argument. With `trustServers: data`,
-    /// appends the server's identity, because the script cannot tell servers apart.
-    pub(crate) fn argument(&self, trust: TrustServers) -> Cow<'static, str> {
-        match &self.primary {
-            Some(primary) if trust == TrustServers::Data => {
-                let run_id = lock(&self.run_id);
-                format!("{} {} {}", self.epoch, primary.server, run_id.as_deref().unwrap_or("-")).into()
-            }
-            _ if self.epoch == 0 => "0".into(),
-            _ => self.epoch.to_string().into(),
-        }
-    }
-
-    /// Whether a failover or resharding may have moved the voter here from another server, whose history this
-    /// server does not know.
-    pub(crate) fn may_have_moved(&self) -> bool {
-        self.epoch > 0 || self.is_cluster()
-    }
+fn primary_info(named: &MemberInfo, group: &Group, key_prefix: Option<Arc<str>>) -> PrimaryInfo {
+    let primary = named.witness_report.primary.clone();
+    let epoch = if group.has_witnesses() { primary.epoch } else { 0 };
+    let run_id = Arc::new(Mutex::new(named.run_id.clone()));
+    PrimaryInfo { primary: Some(primary), epoch, run_id, key_prefix }
 }
 
 /// The error for a standalone server at an address where a cluster node was expected.
@@ -184,7 +138,7 @@ impl Connector {
         })?;
         self.dialer.record_connect_progress();
 
-        let primary_info = PrimaryInfo::new(&named, &members.group, members.key_prefix.clone());
+        let primary_info = primary_info(&named, &members.group, members.key_prefix.clone());
         let opened = match self.log_in_at_primary(&named, &primary_info, timeouts, on_push).await {
             Ok(logged_in) => self.make_ready(logged_in).await,
             Err(error) => Err(error),
@@ -216,7 +170,7 @@ impl Connector {
             (mode, _) => return Err(self.wrong_mode_error(mode)),
         };
         let named = ask_node(&first.connection, &address, &group, key_prefix).await?;
-        let primary_info = PrimaryInfo::new(&named, &group, Some(key_prefix.into()));
+        let primary_info = primary_info(&named, &group, Some(key_prefix.into()));
         if named.is_from_primary() {
             return self.select(first, primary_info).await;
         }

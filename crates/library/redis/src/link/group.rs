@@ -24,11 +24,11 @@ use self::discovered::Discovered;
 pub use self::member::MemberInfo;
 pub(crate) use self::member::{ask_node, own_id};
 use self::query::WitnessQuery;
+use super::Link;
 use super::connector::{ServerKind, not_a_cluster_node_error};
 use crate::error::{Cause, VoterError, VoterErrorKind};
 use crate::lock;
-use crate::settings::{Address, Credentials, Endpoint, Group, VoterSettings};
-use crate::voter::Voter;
+use crate::settings::{Address, Credentials, Endpoint, Group, Listed, VoterSettings};
 
 /// How long a query to the Sentinels or cluster nodes waits for the previous query's result. If they are
 /// slow, this wait limits a process to 200 queries per second.
@@ -66,7 +66,7 @@ pub(crate) struct PrimaryLocator {
     pub(crate) key_prefix: Option<Arc<str>>,
     slot: u16,
     credentials: Credentials,
-    configured: Vec<Voter>,
+    configured: Vec<Link>,
     rule: Mutex<WitnessSource>,
     /// The result channel of the next query, which is not sent yet, and the longest timeout among its waiting
     /// callers.
@@ -127,20 +127,20 @@ impl PrimaryLocator {
         new
     }
 
-    fn member(&self, address: Address) -> Voter {
+    fn member(&self, address: Address) -> Link {
         let kind = if self.key_prefix.is_some() { ServerKind::Node } else { ServerKind::Sentinel };
         let name = address.server();
         let credentials = self.credentials.clone();
         // `trustServers` is irrelevant here: it concerns the Lua scripts, and this connection only asks for
         // the primary.
         let trust = quorate_proto::TrustServers::None;
-        Voter::with_kind(
+        Link::with_kind(
             VoterSettings {
                 name,
                 endpoint: Endpoint { address, database: 0 },
                 credentials,
                 trust,
-                listed: crate::Listed::Present,
+                listed: Listed::Present,
             },
             kind,
         )
@@ -303,7 +303,7 @@ impl PrimaryLocator {
     /// a voter sends this query, and the query opens a connection itself.
     fn send_request(
         &self,
-        member: Voter,
+        member: Link,
         peer: Option<String>,
         timeout: Duration,
     ) -> BoxFuture<'_, MemberResponse> {

@@ -32,15 +32,14 @@ use super::connector::{Connector, ServerKind};
 use super::group::PrimaryLocator;
 use super::shared_log::SharedLog;
 use super::subscriptions::Subscriptions;
+use super::tickets::Tickets;
 use crate::connection::VoterConnection;
 use crate::connection::lanes::{Lane, PerLane};
 use crate::connection::login::PushHandler;
 use crate::error::{VoterError, VoterErrorKind};
 use crate::lock;
-use crate::operations::queue::Tickets;
 use crate::settings::Group;
 use crate::transport::ConnectTimeouts;
-use crate::voter::release_retry_queue::ReleaseRetryQueue;
 
 /// The timeout of a connection attempt, as a multiple of the request timeout. A handshake that is too slow
 /// for one request can then finish in time for the next. The factor is small, so that an attempt that began
@@ -105,7 +104,6 @@ pub(crate) struct ConnectedVoter {
     pub(crate) subscriptions: Subscriptions,
     pub(crate) tickets: Arc<Tickets>,
     pub(crate) known: Mutex<VoterCache>,
-    pub(crate) release_retries: Mutex<ReleaseRetryQueue>,
     pub(crate) notes_synced_instance: tokio::sync::Mutex<Option<Instance>>,
     pub(crate) log: Arc<SharedLog>,
 }
@@ -164,7 +162,6 @@ impl ConnectedVoter {
             subscriptions: Subscriptions::default(),
             tickets: Arc::default(),
             known: Mutex::default(),
-            release_retries: Mutex::default(),
             notes_synced_instance: tokio::sync::Mutex::default(),
             log: Arc::default(),
         }

@@ -4,7 +4,7 @@
 //! memory hash, which holds the voter's state, may have records of 100,000 elections, so it is read in pages,
 //! which keeps each command short.
 
-pub(crate) mod format_1;
+mod format_1;
 mod names;
 mod survey;
 
@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use crate::connection::{REMOVE, SURVEY, Script, VoterConnection};
 use crate::error::{VoterError, VoterErrorKind};
-use crate::scope::Scope;
-use crate::voter::Voter;
+use crate::link::Link;
+use crate::scope::{OLD_RECORD_SUFFIX, Scope};
 
 pub use self::names::ScannedElections;
 use self::names::election_of;
@@ -36,10 +36,10 @@ const HISTORY_BUCKETS: u8 = 64;
 /// is assumed to use the prefix. A server has 16 databases by default.
 const MAX_DATABASES_SEARCHED: usize = 16;
 
-/// An operator's access to the data of one key prefix at one voter. [`Voter::admin`] creates it.
+/// An operator's access to the data of one key prefix at one voter. [`Voter::admin`](crate::Voter::admin) creates it.
 #[derive(Clone, Copy)]
 pub struct Admin<'a> {
-    pub(crate) voter: &'a Voter,
+    pub(crate) link: &'a Link,
     pub(crate) scope: &'a Scope,
     pub(crate) timeout: Duration,
 }
@@ -125,7 +125,7 @@ impl Admin<'_> {
     pub async fn elections_of_format_1(self) -> Result<BTreeSet<String>, VoterError> {
         // The braces need no escaping, because they are ordinary characters in a `SCAN` pattern.
         let before = format!("{}{{", self.scope.prefix());
-        let after = format!("}}:{}", format_1::KEY_SUFFIX);
+        let after = format!("}}:{OLD_RECORD_SUFFIX}");
         let pattern = format!("{before}*{after}");
         let keys = self
             .collect_scan_pages(async |connection, cursor| connection.keys(&pattern, cursor).await)
@@ -159,7 +159,7 @@ impl Admin<'_> {
             loop {
                 // `[nr]` matches `notes` and `record`, and skips the lease keys, which may be far more
                 // numerous.
-                let page = self.voter.with_connection(self.timeout, async |connection| {
+                let page = self.link.with_connection(self.timeout, async |connection| {
                     connection.scan_keys_with_prefix(self.scope.prefix(), "{*}:[nr]*", &cursor).await
                 });
                 let Ok((next, keys)) = page.await else { return false };
@@ -220,7 +220,7 @@ impl Admin<'_> {
         let channels: Vec<String> =
             elections.into_iter().map(|election| self.scope.key(election, "hint")).collect();
         let all = self
-            .voter
+            .link
             .with_connection(self.timeout, async |connection| connection.listeners(&channels).await)
             .await?;
 
@@ -230,7 +230,7 @@ impl Admin<'_> {
         }
 
         let Ok(clients) =
-            self.voter.with_connection(self.timeout, async |connection| connection.subscribers().await).await
+            self.link.with_connection(self.timeout, async |connection| connection.subscribers().await).await
         else {
             return Ok(ReleaseSubscribers { own: 0, other_databases: others });
         };
@@ -242,7 +242,7 @@ impl Admin<'_> {
                 clients.split_whitespace().filter_map(|field| field.strip_prefix("db=")?.parse().ok());
             fields.filter(|database| databases.contains(database)).count() as u64
         };
-        Ok(match count(&[self.voter.settings().endpoint.database]) {
+        Ok(match count(&[self.link.settings().endpoint.database]) {
             0 => ReleaseSubscribers::default(),
             _ => ReleaseSubscribers { own: all.saturating_sub(count(&others)), other_databases: others },
         })
@@ -255,7 +255,7 @@ impl Admin<'_> {
     /// If the server does not respond, or refuses `INFO`.
     pub async fn has_replicas(self) -> Result<bool, VoterError> {
         let info = self
-            .voter
+            .link
             .with_connection(self.timeout, async |connection| connection.info(&["replication"]).await)
             .await?;
         Ok(info.lines().any(|line| line.strip_prefix("connected_slaves:").is_some_and(|count| count != "0")))
@@ -265,7 +265,7 @@ impl Admin<'_> {
     /// included.
     async fn other_databases(self) -> Vec<u32> {
         let info = self
-            .voter
+            .link
             .with_connection(self.timeout, async |connection| connection.info(&["keyspace"]).await)
             .await;
         let info = info.unwrap_or_default();
@@ -273,14 +273,12 @@ impl Admin<'_> {
 
         let mut others = Vec::new();
         for (read, database) in
-            used.filter(|used| *used != self.voter.settings().endpoint.database).enumerate()
+            used.filter(|used| *used != self.link.settings().endpoint.database).enumerate()
         {
-            let mut settings = self.voter.settings().clone();
+            let mut settings = self.link.settings().clone();
             settings.endpoint.database = database;
             let is_clean = read < MAX_DATABASES_SEARCHED
-                && Voter::new(settings)
-                    .for_prefix(&self.voter.key_prefix)
-                    .admin(self.scope, self.timeout)
+                && Admin { link: &Link::new(settings).for_prefix(&self.link.key_prefix), ..self }
                     .survey(None)
                     .await
                     .is_ok_and(|survey| survey.is_clean());
@@ -323,7 +321,7 @@ impl Admin<'_> {
         let of_sets = (0..HISTORY_BUCKETS).map(|bucket| format!("history:{bucket}"));
         let kinds = of_sets.chain(["history", "history:singles", "wishes"].map(str::to_owned));
         let keys: Vec<_> = kinds.map(|kind| format!("{}:notes:{kind}", self.scope.memory_key())).collect();
-        self.voter.with_connection(self.timeout, async |connection| connection.delete(&keys).await).await
+        self.link.with_connection(self.timeout, async |connection| connection.delete(&keys).await).await
     }
 
     /// Removes each election's lease key, and its record in the old storage format 1.
@@ -370,7 +368,7 @@ impl Admin<'_> {
         let mut cursor = "0".to_owned();
         loop {
             let (next, entries) = self
-                .voter
+                .link
                 .with_connection(self.timeout, async |connection| page(connection, &cursor).await)
                 .await?;
             all.extend(entries);
@@ -389,10 +387,10 @@ impl Admin<'_> {
     ) -> Result<Vec<String>, VoterError> {
         let of_each = elections
             .iter()
-            .flat_map(|name| [self.scope.key(name, format_1::KEY_SUFFIX), self.scope.key(name, "lease")]);
+            .flat_map(|name| [self.scope.key(name, OLD_RECORD_SUFFIX), self.scope.key(name, "lease")]);
         let keys: Vec<String> = [self.scope.memory_key().to_owned()].into_iter().chain(of_each).collect();
         let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
-        self.voter
+        self.link
             .with_connection(self.timeout, async |connection| {
                 let fields = connection.run_admin(script, &keys, arguments).await?;
                 match fields.first().map(String::as_str) {

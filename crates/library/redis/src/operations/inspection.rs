@@ -17,11 +17,11 @@ use quorate_proto::{Moment, Now, TrustServers};
 
 use crate::connection::{PROBE, VoterConnection, products};
 use crate::error::{VoterError, VoterErrorKind};
+use crate::link::Link;
 use crate::link::connector::ServerKind;
 use crate::scope::Scope;
 use crate::settings::{Address, Endpoint, Group};
 use crate::transport::tls::CertificateValidity;
-use crate::voter::Voter;
 
 pub use self::backends::Backend;
 
@@ -29,7 +29,7 @@ pub use self::backends::Backend;
 /// costs one timeout, not two.
 const DIAGNOSIS_DELAY: Duration = Duration::from_secs(1);
 
-/// What [`Voter::inspect`] has found out about a server and the user's permissions.
+/// What [`Voter::inspect`](crate::Voter::inspect) has found out about a server and the user's permissions.
 #[derive(Clone, Debug)]
 pub struct Inspection {
     /// The time to connect: dialling, TLS, login, loading the scripts.
@@ -81,7 +81,7 @@ impl Inspection {
 }
 
 pub(crate) struct Inspector<'a> {
-    pub(crate) voter: &'a Voter,
+    pub(crate) link: &'a Link,
     pub(crate) scope: &'a Scope,
     pub(crate) timeout: Duration,
 }
@@ -89,7 +89,7 @@ pub(crate) struct Inspector<'a> {
 impl Inspector<'_> {
     pub(crate) async fn inspect(&self) -> Result<Inspection, VoterError> {
         let mut inspecting = pin!(self.inspect_connection());
-        let probing = diagnosis::peer(self.voter.address(), self.timeout.saturating_sub(DIAGNOSIS_DELAY));
+        let probing = diagnosis::peer(self.link.address(), self.timeout.saturating_sub(DIAGNOSIS_DELAY));
         let (inspection, peer) = match tokio::time::timeout(DIAGNOSIS_DELAY, &mut inspecting).await {
             Ok(Err(error)) if diagnosis::needs_diagnosis(&error) => (Err(error), Some(probing.await)),
             Ok(inspection) => (inspection, None),
@@ -97,7 +97,7 @@ impl Inspector<'_> {
         };
         match (inspection, peer) {
             (Err(error), Some(peer)) if diagnosis::needs_diagnosis(&error) => {
-                Err(diagnosis::with_diagnosis(error, self.voter.address(), peer))
+                Err(diagnosis::with_diagnosis(error, self.link.address(), peer))
             }
             (Err(error), _) if error.kind == VoterErrorKind::Cluster => {
                 Err(self.with_url_of_sentinels(error).await)
@@ -108,7 +108,7 @@ impl Inspector<'_> {
 
     async fn inspect_connection(&self) -> Result<Inspection, VoterError> {
         let begun = clock::now().at;
-        self.voter
+        self.link
             .with_connection(self.timeout, async |connection| {
                 let connect = clock::now().at.leader_elapsed(begun);
                 let mut lacking = Vec::new();
@@ -146,8 +146,8 @@ impl Inspector<'_> {
                     subscription_error: subscribe_error,
                     listeners,
                     address_check_failure,
-                    server_certificate: self.voter.shared().connector.dialer.certificate(),
-                    client_certificate: CertificateValidity::of_client(self.voter.address().tls()).await,
+                    server_certificate: self.link.shared().connector.dialer.certificate(),
+                    client_certificate: CertificateValidity::of_client(self.link.address().tls()).await,
                 })
             })
             .await
@@ -156,15 +156,15 @@ impl Inspector<'_> {
     /// If the voter's address leads to a Sentinel, adds a remedy with the `redis+sentinel://` URL that names
     /// all Sentinels.
     async fn with_url_of_sentinels(&self, error: VoterError) -> VoterError {
-        if self.voter.is_cluster() {
+        if self.link.is_cluster() {
             return error;
         }
 
-        let Some(itself) = Group::from_cluster_address(self.voter.address()) else {
+        let Some(itself) = Group::from_cluster_address(self.link.address()) else {
             return error;
         };
 
-        let sentinel = Voter::with_kind(self.voter.settings().clone(), ServerKind::Sentinel);
+        let sentinel = Link::with_kind(self.link.settings().clone(), ServerKind::Sentinel);
         let queries =
             sentinel.with_connection(self.timeout, async |connection| connection.monitored_primary().await);
         let Ok(Some(monitored_primary)) = queries.await else { return error };
@@ -172,7 +172,7 @@ impl Inspector<'_> {
         let mut group = Group { primary_name: Some(monitored_primary.name), ..itself };
         group.members.extend(monitored_primary.other_sentinels);
         let url =
-            Endpoint { address: Address::Group(Box::new(group)), ..self.voter.settings().endpoint.clone() }
+            Endpoint { address: Address::Group(Box::new(group)), ..self.link.settings().endpoint.clone() }
                 .to_string();
         // The URL contains text from the server, so show it only if it parses.
         if Endpoint::parse(&url).is_err() {

@@ -4,34 +4,17 @@
 mod check;
 mod reservation;
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_host::{clock, task};
-use quorate_proto::moved_address::{
-    AddressState, CheckTrigger, LeaseRequest, ReservationVerdict, max_grant_delay,
-};
-use quorate_proto::{ListVersion, Moment, VoterResponse};
-use tokio::sync::Notify;
+use quorate_proto::ListVersion;
+use quorate_proto::moved_address::{CheckTrigger, LeaseRequest, ReservationVerdict, max_grant_delay};
 
 use crate::connection::VoterConnection;
+use crate::connection::address_states::PrefixState;
 use crate::link::shared_connection::ConnectedVoter;
-use crate::lock;
 use crate::scope::Scope;
-
-/// What is known about the address since a connection was opened. Each key prefix has its own data on a
-/// server, and so its own state.
-pub(crate) struct AddressStates {
-    opened: Moment,
-    by_prefix: Mutex<HashMap<Box<str>, PrefixState>>,
-}
-
-struct PrefixState {
-    address: AddressState<Arc<VoterConnection>>,
-    /// Wakes the reservations that wait for the running check.
-    check_ended: Arc<Notify>,
-}
 
 /// Guards one request against a moved address.
 pub(crate) struct AddressGuard<'a> {
@@ -47,33 +30,6 @@ struct TaskContext {
     old: Arc<VoterConnection>,
     scope: Scope,
     list: ListVersion,
-}
-
-impl AddressStates {
-    pub(crate) fn new() -> Self {
-        Self { opened: clock::now().at, by_prefix: Mutex::default() }
-    }
-
-    pub(crate) fn record_response(&self, scope: &Scope, response: &VoterResponse, received: Moment) {
-        if let VoterResponse::Observed(observation) = response {
-            self.update(scope, |state| state.address.on_poll(scope.election(), observation, received));
-        }
-    }
-
-    /// The connection to the server to which the address has moved, if a move is known.
-    pub(crate) fn other_connection(&self, scope: &Scope) -> Option<Arc<VoterConnection>> {
-        self.update(scope, |state| state.address.other_connection())
-    }
-
-    fn update<T>(&self, scope: &Scope, update: impl FnOnce(&mut PrefixState) -> T) -> T {
-        let mut by_prefix = lock(&self.by_prefix);
-        // The entry API would allocate a key for each request.
-        if let Some(state) = by_prefix.get_mut(scope.prefix()) {
-            return update(state);
-        }
-        let new = PrefixState { address: AddressState::new(self.opened), check_ended: Arc::default() };
-        update(by_prefix.entry(scope.prefix().into()).or_insert(new))
-    }
 }
 
 impl AddressGuard<'_> {

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use crate::connection::VoterConnection;
 use crate::error::{VoterError, VoterErrorKind};
+use crate::link::Link;
+use crate::scope::Scope;
 use crate::scope::change_notification::ChangeNotification;
-use crate::scope::{KeyNames, Keys, Scope};
-use crate::voter::Voter;
 
 /// The maximum length of a note (an auxiliary text that voters store), in bytes.
 pub const MAX_NOTE_BYTES: usize = 1000;
@@ -135,22 +135,6 @@ impl Scope {
     pub fn notes_of(&self, election: &str, kind: &str) -> NotesKey {
         NotesKey::new(self.key(election, &format!("notes:{kind}")))
     }
-
-    /// A scope for all elections of the key prefix, like an election without a name. The scope's
-    /// [listeners](Voter::listen) are notified when notes change.
-    #[must_use]
-    pub fn for_prefix(&self) -> Self {
-        let key = |what| self.key("", what);
-        let texts = KeyNames {
-            election: "",
-            memory: self.keys.memory(),
-            group: self.keys.group(),
-            record: &key(crate::operations::admin::format_1::KEY_SUFFIX),
-            lease: &key("lease"),
-            notification: &key("hint"),
-        };
-        Self { keys: Arc::new(Keys::new(Arc::clone(self.lists()), texts)), voter: Arc::clone(&self.voter) }
-    }
 }
 
 /// One validated call of `notes.lua`.
@@ -189,8 +173,8 @@ impl<'a> NotesRequest<'a> {
     }
 
     /// Sends the request, and returns the notes of each key.
-    pub(crate) async fn send(self, voter: &Voter, timeout: Duration) -> Result<Vec<Vec<Note>>, VoterError> {
-        voter.with_connection(timeout, async |connection| self.send_on(connection).await).await
+    pub(crate) async fn send(self, link: &Link, timeout: Duration) -> Result<Vec<Vec<Note>>, VoterError> {
+        link.with_connection(timeout, async |connection| self.send_on(connection).await).await
     }
 
     pub(crate) async fn send_on(&self, connection: &VoterConnection) -> Result<Vec<Vec<Note>>, VoterError> {

@@ -4,16 +4,13 @@
 //! A process receives the notifications for all its tickets on one channel. A queue error does not replace
 //! the connection, because the voter may still vote.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Notify;
-
 use crate::error::{VoterError, VoterErrorKind};
-use crate::lock;
+use crate::link::Link;
+use crate::link::tickets::TurnNotifiers;
 use crate::scope::Scope;
-use crate::voter::Voter;
 
 /// The first waiter may need so many round trips to take a free lease: for the queue's response, a
 /// subscription, a poll and the grant, of which the first and the last count half.
@@ -49,7 +46,7 @@ pub struct QueuePosition {
 
 /// A waiter's entry in the queue for one lock at one voter. Dropping the ticket does not leave the queue.
 pub struct Ticket {
-    voter: Voter,
+    link: Link,
     scope: Scope,
     /// The ticket's ID: 16 hexadecimal digits that identify the process, one for the steps of its grace
     /// period, and 7 that identify the ticket within the process.
@@ -57,24 +54,12 @@ pub struct Ticket {
     notifiers: Arc<TurnNotifiers>,
 }
 
-/// The notifications that a ticket has reached the first or the second place of its queue.
-#[derive(Default)]
-struct TurnNotifiers {
-    first: Notify,
-    second: Notify,
-}
-
-/// The entries (tickets) that this process has in the lock queues of one voter, by ID.
-#[derive(Default)]
-pub(crate) struct Tickets(Mutex<HashMap<String, Arc<TurnNotifiers>>>);
-
 impl Ticket {
-    pub(crate) fn new(voter: &Voter, scope: &Scope, process: u64, number: u32, round_trip: Duration) -> Self {
+    pub(crate) fn new(link: &Link, scope: &Scope, process: u64, number: u32, round_trip: Duration) -> Self {
         let grace_steps = ((round_trip * ROUND_TRIPS_PER_TURN).as_millis() / GRACE_STEP.as_millis()).min(0xf);
         let text = format!("{process:016x}{grace_steps:x}{:07x}", number & 0xfff_ffff);
-        let notifiers = Arc::default();
-        lock(&voter.root.tickets.0).insert(text.clone(), Arc::clone(&notifiers));
-        Self { voter: voter.clone(), scope: scope.clone(), text, notifiers }
+        let notifiers = link.root.tickets.add(text.clone());
+        Self { link: link.clone(), scope: scope.clone(), text, notifiers }
     }
 
     /// Runs a queue operation, and returns the ticket's position. Returns `None` if a
@@ -99,7 +84,7 @@ impl Ticket {
         let channels = [self.scope.prefix(), "turn:"].concat();
         let queue = [self.scope.election_key_prefix(), ":queue"].concat();
         let visiting = async {
-            let connection = self.voter.connection(timeout).await?;
+            let connection = self.link.connection(timeout).await?;
             connection.subscribe_once([&channels, &self.text[..16]].concat()).await?;
             let keys = [&queue, self.scope.lease_key(), self.scope.memory_key()];
             connection.queue(&keys, &[action, &self.text, &channels]).await
@@ -124,17 +109,6 @@ impl Ticket {
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        lock(&self.voter.root.tickets.0).remove(&self.text);
-    }
-}
-
-impl Tickets {
-    /// Wakes the ticket that a published message names. Ignores all other messages.
-    pub(crate) fn notify_turn(&self, message: &str) {
-        let second = message.strip_suffix(" second");
-        if let Some(notifiers) = lock(&self.0).get(second.unwrap_or(message)) {
-            let notifier = if second.is_some() { &notifiers.second } else { &notifiers.first };
-            notifier.notify_one();
-        }
+        self.link.root.tickets.remove(&self.text);
     }
 }

@@ -16,23 +16,12 @@ use crate::connection::VoterConnection;
 use crate::connection::batches::PendingReply;
 use crate::connection::timeout::{self, TimedOut};
 use crate::error::{VoterError, VoterErrorKind};
+use crate::link::Link;
 use crate::link::shared_connection::ConnectedVoter;
 use crate::lock;
 use crate::scope::Scope;
-use crate::voter::Voter;
 use crate::wire::reply::Reply;
-use crate::wire::{self, ParsedResponse};
-
-/// A request with everything that the Lua script needs: its keys, the version of the voter list, and the
-/// holder's details. It is large, so it passes through the queues in a `Box`.
-#[derive(Clone, Debug)]
-pub(crate) struct ScopedRequest {
-    pub(crate) scope: Scope,
-    pub(crate) request: VoterRequest,
-    pub(crate) list: ListVersion,
-    /// The JSON about the holder that a grant stores.
-    pub(crate) who: Option<Arc<str>>,
-}
+use crate::wire::{self, ParsedResponse, ScopedRequest};
 
 /// The state of one request while it is in flight.
 pub(crate) struct Call<'a> {
@@ -76,9 +65,9 @@ impl<'a> Call<'a> {
         }
     }
 
-    pub(crate) async fn send(&mut self, voter: &Voter, who: &str) -> Outcome {
+    pub(crate) async fn send(&mut self, link: &Link, who: &str) -> Outcome {
         let Self { started_at, timeout, .. } = *self;
-        let open = voter.shared().healthy_connection();
+        let open = link.shared().healthy_connection();
         let open = open.filter(|connection| connection.is_prepared_for(&self.request.operation));
         let was_open = open.is_some();
         let (connection, sent) = match open {
@@ -88,7 +77,7 @@ impl<'a> Call<'a> {
                     started_at,
                     started_at,
                     timeout,
-                    Box::pin(self.prepare(voter)).as_mut(),
+                    Box::pin(self.prepare(link)).as_mut(),
                     || None,
                 )
                 .await?
@@ -105,7 +94,7 @@ impl<'a> Call<'a> {
         let timeout_extension = is_queued.then(|| connection.timeout_extension(started_at, timeout));
         let timeout_extension = || timeout_extension.as_ref()?();
 
-        let shared = voter.shared();
+        let shared = link.shared();
         if shared.connector.kind.witnesses().is_none() {
             let is_only_voter = || self.scope.lists().is_quorum([&*self.scope.voter]);
             if let Some(trigger) =
@@ -148,13 +137,13 @@ impl<'a> Call<'a> {
     /// if the request was already sent on that connection.
     async fn prepare(
         &mut self,
-        voter: &Voter,
+        link: &Link,
     ) -> Result<(Arc<VoterConnection>, Option<PendingReply>), VoterError> {
-        self.release_on_suspect_connection(&voter.shared());
-        let early = self.renew_on_suspect_connection(&voter.shared());
-        let connection = voter.connection(self.timeout).await?;
+        self.release_on_suspect_connection(&link.shared());
+        let early = self.renew_on_suspect_connection(&link.shared());
+        let connection = link.connection(self.timeout).await?;
         self.connection = Some((Arc::clone(&connection), clock::now().at));
-        let may_be_unused = !lock(&voter.shared().known).has_seen_floor;
+        let may_be_unused = !lock(&link.shared().known).has_seen_floor;
         self.is_server_used = connection.prepare(&self.request.operation, may_be_unused).await?;
         let sent = early.filter(|(suspect, _)| Arc::ptr_eq(suspect, &connection)).map(|(_, sent)| sent);
         Ok((connection, sent))
@@ -203,8 +192,8 @@ impl<'a> Call<'a> {
     }
 
     /// Builds the reply, and records the outcome in the voter's cache and in the connection's state.
-    pub(crate) fn finish(self, voter: &Voter, outcome: Outcome) -> Reply {
-        let shared = voter.shared();
+    pub(crate) fn finish(self, link: &Link, outcome: Outcome) -> Reply {
+        let shared = link.shared();
         let response = match outcome {
             Ok(response) => response,
             Err(NoResponse::TimedOut(TimedOut::Voter)) => {
@@ -215,14 +204,14 @@ impl<'a> Call<'a> {
         };
         let (text, received) = match response {
             Ok(response) => response,
-            Err(error) => return self.failed(voter, &shared, error),
+            Err(error) => return self.failed(link, &shared, error),
         };
-        match self.parse(&text, voter) {
+        match self.parse(&text, link) {
             Ok(parsed) => Reply {
                 is_heard_release: wire::is_heard_release(&text),
                 ..self.responded(&shared, parsed, received)
             },
-            Err(error) => self.failed(voter, &shared, error),
+            Err(error) => self.failed(link, &shared, error),
         }
     }
 
@@ -234,8 +223,8 @@ impl<'a> Call<'a> {
         }
     }
 
-    fn parse(&self, text: &str, voter: &Voter) -> Result<ParsedResponse, VoterError> {
-        let endpoint = &voter.settings().endpoint;
+    fn parse(&self, text: &str, link: &Link) -> Result<ParsedResponse, VoterError> {
+        let endpoint = &link.settings().endpoint;
         let mut parsed = wire::parse_response(self.scope, endpoint, self.list, &self.request.operation, text);
         match &mut parsed {
             Ok(ParsedResponse { response: VoterResponse::Observed(shown), .. }) if self.is_server_used => {
@@ -263,9 +252,9 @@ impl<'a> Call<'a> {
         Reply { response, received, details, error, is_withheld_grant: false, is_heard_release: false }
     }
 
-    fn failed(self, voter: &Voter, shared: &Arc<ConnectedVoter>, error: VoterError) -> Reply {
+    fn failed(self, link: &Link, shared: &Arc<ConnectedVoter>, error: VoterError) -> Reply {
         self.update_connection(shared, Some(&error));
-        let error = error.for_user(voter.username());
+        let error = error.for_user(link.settings().username());
         lock(&shared.known).failed(&error, self.started_at);
         // A replica may refuse to run the script at all, so treat that error like the script's own `replica`
         // response.

@@ -15,7 +15,7 @@ pub(crate) struct Keys {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct KeyNames<'a> {
+pub(super) struct KeyNames<'a> {
     pub(crate) election: &'a str,
     pub(crate) memory: &'a str,
     /// The name of the hash field that a voter uses in place of this election's record once that record has
@@ -27,7 +27,7 @@ pub(crate) struct KeyNames<'a> {
 }
 
 impl Keys {
-    pub(crate) fn new(lists: Arc<VoterLists>, concatenated_names: KeyNames<'_>) -> Self {
+    pub(super) fn new(lists: Arc<VoterLists>, concatenated_names: KeyNames<'_>) -> Self {
         let KeyNames { election, memory, group, record, lease, notification } = concatenated_names;
         let concatenated_names = [election, memory, group, record, lease, notification];
         let name_offsets =

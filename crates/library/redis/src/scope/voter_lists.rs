@@ -6,20 +6,7 @@ use std::sync::{Arc, Mutex};
 use quorate_proto::{ListStage, ListVersion, VoterIndex, VoterList, VoterSet};
 
 use crate::lock;
-use crate::settings::VoterSettings;
-use crate::voter::Voter;
-
-/// Whether the voter is listed in `voters`, in `formerVoters`, or in both.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Listed {
-    /// The voter is only in `voters`.
-    #[default]
-    Present,
-    /// The voter is only in `formerVoters`.
-    Former,
-    /// The voter is in both `voters` and `formerVoters`.
-    Both,
-}
+use crate::settings::{Listed, VoterSettings};
 
 /// The names of `voters` and `formerVoters`. All elections of a process share one instance per key prefix, so
 /// that a new election starts with the latest known version of the lists.
@@ -40,7 +27,7 @@ impl VoterLists {
         Self::with_addresses(voters, Vec::new())
     }
 
-    fn with_addresses<'a>(
+    pub(crate) fn with_addresses<'a>(
         voters: impl IntoIterator<Item = (&'a str, Listed)>,
         addresses: Vec<String>,
     ) -> Arc<Self> {
@@ -65,13 +52,6 @@ impl VoterLists {
     pub fn from_settings(voters: &[VoterSettings]) -> Arc<Self> {
         let addresses = voters.iter().map(|voter| voter.endpoint.address.to_string()).collect();
         Self::with_addresses(voters.iter().map(|voter| (voter.name.as_str(), voter.listed)), addresses)
-    }
-
-    /// Creates the lists from voter handles, with their addresses.
-    #[must_use]
-    pub fn from_voters(voters: &[Voter]) -> Arc<Self> {
-        let addresses = voters.iter().map(|voter| voter.address().to_string()).collect();
-        Self::with_addresses(voters.iter().map(|voter| (voter.name(), voter.listed())), addresses)
     }
 
     /// The names of all current and former voters, by voter index.

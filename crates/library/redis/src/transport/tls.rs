@@ -5,7 +5,6 @@
 //! read. The provider of cryptography is named here, so nothing depends on a default provider that another
 //! crate installed.
 
-mod advice;
 mod validity;
 
 use std::path::Path;
@@ -23,6 +22,7 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, Error, InconsistentKeys, RootCertStore};
 
+use crate::error::tls::refused;
 use crate::error::{VoterError, VoterErrorKind};
 use crate::settings::{TlsIdentity, TlsSettings};
 
@@ -74,15 +74,6 @@ pub(crate) fn server_name(settings: &TlsSettings, host: &str) -> Result<ServerNa
 pub(crate) fn handshake_error(error: &std::io::Error) -> VoterError {
     let cause = error.get_ref().and_then(|inner| inner.downcast_ref::<Error>());
     cause.map_or_else(|| tls_error(error.to_string()), refused)
-}
-
-/// Converts a TLS error, and adds the cause and the remedy if they are known.
-pub(crate) fn refused(error: &Error) -> VoterError {
-    let refusal = tls_error(error.to_string());
-    match advice::of(error) {
-        Some((cause, remedy)) => refusal.with_problem(cause).with_remedy(remedy),
-        None => refusal,
-    }
 }
 
 /// The client's certificate and key.

@@ -34,14 +34,14 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 const EXPIRED_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
-pub(crate) struct ReleaseRetryQueue {
+pub(super) struct ReleaseRetryQueue {
     queue: VecDeque<PendingRelease>,
     /// Shows whether the retry task is alive: the task holds the only strong reference. This also works if
     /// the task is dropped with its tokio runtime.
     task: Weak<()>,
 }
 
-pub(crate) struct PendingRelease {
+pub(super) struct PendingRelease {
     /// The key prefix of the release, which selects the connection in a cluster.
     key_prefix: Arc<str>,
     scope: Scope,
@@ -53,7 +53,7 @@ pub(crate) struct PendingRelease {
 
 impl ReleaseRetryQueue {
     /// Queues a release, and starts the task that sends the queue to `voter` unless that task is running.
-    pub(crate) fn add(&mut self, release: PendingRelease, voter: &Voter) {
+    pub(super) fn add(&mut self, release: PendingRelease, voter: &Voter) {
         self.push(release);
         if self.task.strong_count() == 0 {
             let running = Arc::new(());
@@ -86,7 +86,7 @@ impl ReleaseRetryQueue {
 
 impl PendingRelease {
     /// Creates a lease release that is to be retried, and a receiver for the voter's acknowledgement.
-    pub(crate) fn new(
+    pub(super) fn new(
         key_prefix: Arc<str>,
         scope: Scope,
         ballot: Ballot,
@@ -112,7 +112,7 @@ impl PendingRelease {
             return true;
         }
         if is_missed {
-            lock(&voter.root.release_retries).push(self);
+            lock(&voter.release_retries).push(self);
         } else {
             // The receiver is often gone, because only an exiting process waits for the acknowledgement.
             let _ = self.acknowledged.send(());
@@ -125,12 +125,12 @@ async fn retry_releases(voter: Voter, _running: Arc<()>) {
     let mut responds = false;
     loop {
         if !responds {
-            let are_all_expired = lock(&voter.root.release_retries).are_all_expired();
+            let are_all_expired = lock(&voter.release_retries).are_all_expired();
             tokio::time::sleep(if are_all_expired { EXPIRED_RETRY_DELAY } else { RETRY_DELAY }).await;
         }
         let size = if responds { MAX_RETRY_BATCH } else { 1 };
-        let is_voter_used = Arc::strong_count(&voter.root) > 1 + voter.root.attempts();
-        let Some(round) = lock(&voter.root.release_retries).take_batch(size, is_voter_used) else { return };
+        let is_voter_used = Arc::strong_count(&voter.link.root) > 1 + voter.link.root.attempts();
+        let Some(round) = lock(&voter.release_retries).take_batch(size, is_voter_used) else { return };
         responds = join_all(round.into_iter().map(|release| release.send(&voter))).await.contains(&true);
     }
 }

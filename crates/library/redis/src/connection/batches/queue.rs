@@ -9,7 +9,7 @@ use quorate_proto::{Ballot, Moment, Operation};
 use tokio::sync::oneshot;
 
 use super::ScriptReply;
-use crate::operations::request::ScopedRequest;
+use crate::wire::ScopedRequest;
 
 /// The maximum number of commands in flight per queue. That is enough for a single election, which has at
 /// most two polls and a renewal in flight.

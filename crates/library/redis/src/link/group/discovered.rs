@@ -8,8 +8,8 @@ use quorate_proto::{Discovery, Mutation, Primary, SentinelReport};
 
 use super::MemberResponse;
 use crate::error::{VoterError, VoterErrorKind};
+use crate::link::Link;
 use crate::settings::{Address, Group};
-use crate::voter::Voter;
 
 pub(super) struct Discovered {
     pub(super) rule: Discovery<String>,
@@ -21,7 +21,7 @@ pub(super) struct Discovered {
 }
 
 struct PeerConnection {
-    voter: Voter,
+    link: Link,
     /// The error of the last request to this Sentinel, if that request failed.
     error: Option<VoterError>,
 }
@@ -33,15 +33,15 @@ impl Discovered {
     }
 
     /// The Sentinels to ask, with their ids.
-    pub(super) fn peers(&self) -> Vec<(String, Voter)> {
-        self.peers.iter().map(|(id, peer)| (id.clone(), peer.voter.clone())).collect()
+    pub(super) fn peers(&self) -> Vec<(String, Link)> {
+        self.peers.iter().map(|(id, peer)| (id.clone(), peer.link.clone())).collect()
     }
 
     /// Records the latest entry of `responses`, and returns the primary that all responses so far determine.
     pub(super) fn verdict(
         &mut self,
         responses: &[MemberResponse],
-        connect: impl Fn(Address) -> Voter,
+        connect: impl Fn(Address) -> Link,
     ) -> Option<Primary<String>> {
         let newest = responses.last()?;
         if let Some(id) = &newest.peer {
@@ -61,11 +61,11 @@ impl Discovered {
 
     /// Updates the connections from the peers that a Sentinel lists. A working connection is kept, because
     /// Sentinels may know one peer under different addresses.
-    fn update_peer_connections(&mut self, response: &MemberResponse, connect: impl Fn(Address) -> Voter) {
+    fn update_peer_connections(&mut self, response: &MemberResponse, connect: impl Fn(Address) -> Link) {
         self.peers.retain(|id, _| self.rule.is_member(id));
         for (peer, address) in response.result.iter().flat_map(|response| response.peers.iter().flatten()) {
             let is_new = match self.peers.get(&peer.id) {
-                Some(known) => known.error.is_some() && peer.is_up() && known.voter.address() != address,
+                Some(known) => known.error.is_some() && peer.is_up() && known.link.address() != address,
                 None => self.rule.is_member(&peer.id) && !peer.is_gone(),
             };
             // Stop connecting to a dead Sentinel. Another program may take over its address, and must not
@@ -74,7 +74,7 @@ impl Discovered {
                 self.peers.remove(&peer.id);
             }
             if is_new {
-                let new = PeerConnection { voter: connect(address.clone()), error: None };
+                let new = PeerConnection { link: connect(address.clone()), error: None };
                 self.peers.insert(peer.id.clone(), new);
             }
         }
@@ -99,7 +99,7 @@ impl Discovered {
         }
 
         let failures = self.peers.values().filter_map(|peer| {
-            Some(format!("{}: {}", peer.voter.address().server(), peer.error.as_ref()?.advice().0))
+            Some(format!("{}: {}", peer.link.address().server(), peer.error.as_ref()?.advice().0))
         });
         Some(
             VoterError::with(VoterErrorKind::Witnesses, failures.collect::<Vec<_>>().join("; "))

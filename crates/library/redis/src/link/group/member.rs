@@ -8,8 +8,8 @@ use quorate_proto::{Peer, Primary, WitnessReport};
 use super::cluster_nodes::{Node, slot_of};
 use crate::connection::VoterConnection;
 use crate::error::{VoterError, VoterErrorKind};
+use crate::link::Link;
 use crate::settings::{Address, Group};
-use crate::voter::Voter;
 
 /// The maximum number of discovered Sentinels, each of which is queried at every renewal. A Sentinel lists
 /// more only if most entries are dead.
@@ -67,7 +67,7 @@ pub(crate) async fn ask_node(
 
 /// Asks a Sentinel for the primary, or a cluster node for the owner of `slot`.
 pub(super) async fn send_request(
-    member: &Voter,
+    member: &Link,
     group: &Group,
     slot: u16,
     timeout: Duration,

@@ -6,8 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Owner, Survey, SurveyedKey, SurveyedRecord};
 
-pub(crate) const KEY_SUFFIX: &str = "record";
-
 /// The election records in the old storage format 1 that were found at a voter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct OldRecords {

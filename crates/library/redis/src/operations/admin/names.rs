@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::format_1;
+use crate::scope::OLD_RECORD_SUFFIX;
 use crate::settings::naming;
 
 /// The elections that have keys of their own at a voter.
@@ -19,7 +19,7 @@ pub struct ScannedElections {
 /// without the key prefix.
 pub(super) fn election_of(key: &str) -> Option<String> {
     let (name, what) = key.strip_prefix('{')?.split_once("}:")?;
-    (what.starts_with("notes:") || what == format_1::KEY_SUFFIX).then(|| naming::unescape_from_key(name))
+    (what.starts_with("notes:") || what == OLD_RECORD_SUFFIX).then(|| naming::unescape_from_key(name))
 }
 
 #[cfg(test)]

@@ -10,8 +10,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::fields;
+use crate::link::Link;
 use crate::settings::{Address, VoterSettings};
-use crate::voter::Voter;
 
 /// How many connections are open at once, so that a least-connections balancer also spreads them over its
 /// servers.
@@ -46,13 +46,13 @@ pub(crate) async fn find(
         let count = routes.len().max(MAX_CONCURRENT * ROUNDS);
         let routes: Vec<_> = routes.iter().cycle().take(count).collect();
         for round in routes.chunks(MAX_CONCURRENT) {
-            let voters: Vec<_> = round
+            let links: Vec<_> = round
                 .iter()
-                .map(|(_, settings)| Voter::new(settings.clone()).for_prefix(key_prefix))
+                .map(|(_, settings)| Link::new(settings.clone()).for_prefix(key_prefix))
                 .collect();
-            let queries = voters
+            let queries = links
                 .iter()
-                .map(|voter| voter.with_connection(timeout, async |connection| connection.info(&[]).await));
+                .map(|link| link.with_connection(timeout, async |connection| connection.info(&[]).await));
 
             for ((address, _), info) in round.iter().zip(join_all(queries).await) {
                 let mut facts = fields(&info.unwrap_or_default());

@@ -11,9 +11,9 @@ use super::TaskContext;
 use crate::connection::VoterConnection;
 use crate::error::{VoterError, VoterErrorKind};
 use crate::link::connector::Connector;
-use crate::operations::request::ScopedRequest;
+use crate::lock;
 use crate::transport::ConnectTimeouts;
-use crate::{lock, wire};
+use crate::wire::{self, ScopedRequest};
 
 /// Dropping this value ends the check, also if its task is dropped with its tokio runtime.
 pub(super) struct RunningCheck(pub(super) TaskContext);

@@ -6,6 +6,8 @@
 use quorate_host::pinned::is_webpki_error;
 use rustls::{AlertDescription, CertificateError, Error};
 
+use super::{VoterError, VoterErrorKind};
+
 /// The advice on how to reissue a certificate for the same key, as X.509 version 3 with a `subjectAltName`.
 macro_rules! sign_again {
     () => {
@@ -15,8 +17,17 @@ macro_rules! sign_again {
     };
 }
 
+/// Converts a TLS error, and adds the cause and the remedy if they are known.
+pub(crate) fn refused(error: &Error) -> VoterError {
+    let refusal = VoterError::with(VoterErrorKind::Tls, error.to_string());
+    match advice(error) {
+        Some((cause, remedy)) => refusal.with_problem(cause).with_remedy(remedy),
+        None => refusal,
+    }
+}
+
 /// The cause and the remedy for a TLS error; `None` if there is no advice beyond the error's own text.
-pub(super) fn of(error: &Error) -> Option<(&'static str, &'static str)> {
+fn advice(error: &Error) -> Option<(&'static str, &'static str)> {
     Some(match error {
         _ if is_webpki_error(error, "UnsupportedCertVersion") => {
             ("the server's certificate is X.509 version 1, which has no subjectAltName", sign_again!())
