@@ -6,14 +6,12 @@
 //! its own requests, because only the queue knows their order.
 
 pub(crate) mod address_states;
-mod admin;
 pub(crate) mod batches;
+pub(crate) mod commands;
 pub(crate) mod lanes;
 pub(crate) mod liveness;
 pub(crate) mod login;
-mod marker;
-mod members;
-mod moved_address;
+pub(crate) mod marker;
 pub(crate) mod primary_info;
 pub(crate) mod products;
 mod scripts;
@@ -26,7 +24,7 @@ use std::time::Duration;
 
 use futures_util::future;
 use quorate_host::{clock, task};
-use quorate_proto::{Instance, ListVersion, Moment, TrustServers};
+use quorate_proto::{ListVersion, Moment, TrustServers};
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Cmd, ErrorKind, ProtocolVersion, PushInfo, PushKind, RedisConnectionInfo,
@@ -37,11 +35,12 @@ use tokio::task::AbortHandle;
 use self::address_states::AddressStates;
 use self::batches::Batches;
 use self::liveness::Liveness;
+use self::marker::Marker;
 use self::primary_info::PrimaryInfo;
 pub use self::scripts::operations_script;
 use self::scripts::{NOTES, OPERATIONS, QUEUE, ScriptText, ScriptTexts};
 pub(super) use self::scripts::{PROBE, REMOVE, SURVEY, Script};
-use self::sharding::KeyLayout;
+use self::sharding::{KeyLayout, Sharding};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::scope::Scope;
 use crate::settings::Endpoint;
@@ -84,15 +83,12 @@ pub(super) struct VoterConnection {
     /// How long the server may take to confirm a subscription.
     pub(super) command_timeout: Duration,
     pub(super) address: AddressStates,
-    /// The ID of the voter's data when the script that marks the server as used was last loaded. A flag would
-    /// not suffice: behind a proxy, the server may be replaced while the connection stays open.
-    marker_loaded_for: tokio::sync::Mutex<Option<Instance>>,
+    pub(super) marker: Marker,
     /// The subscribed channels on which lock queues notify this process, one per key prefix.
     turn_channels: tokio::sync::Mutex<Vec<String>>,
     pub(super) batches: Batches,
     pub(super) primary_info: PrimaryInfo,
-    /// Whether the server is known to be sharded.
-    is_sharded: AtomicBool,
+    sharding: Sharding,
 }
 
 impl VoterConnection {
@@ -121,9 +117,10 @@ impl VoterConnection {
                 Ok::<(), ()>(())
             });
 
-        let (connection, driver) = MultiplexedConnection::new_with_config(&info(&login), stream, config)
-            .await
-            .map_err(|error| classify_error(&error))?;
+        let (connection, driver) =
+            MultiplexedConnection::new_with_config(&connection_info(&login), stream, config)
+                .await
+                .map_err(|error| classify_error(&error))?;
         let driver = task::spawn(driver).abort_handle();
 
         Ok(Self {
@@ -139,11 +136,11 @@ impl VoterConnection {
             has_subscribed: AtomicBool::new(false),
             command_timeout,
             address: AddressStates::new(),
-            marker_loaded_for: tokio::sync::Mutex::default(),
+            marker: Marker::default(),
             turn_channels: tokio::sync::Mutex::default(),
             batches: Batches::default(),
             primary_info: PrimaryInfo::default(),
-            is_sharded: AtomicBool::new(false),
+            sharding: Sharding::default(),
         })
     }
 
@@ -184,8 +181,12 @@ impl VoterConnection {
             return Err(VoterError::new(VoterErrorKind::Replica));
         }
         // Pipeline the three commands, so that connecting takes no extra round trip.
-        let (loaded, memory, server) =
-            future::join3(self.load(&OPERATIONS), self.info(&["memory"]), self.info(&["server"])).await;
+        let (loaded, memory, server) = future::join3(
+            self.load(&OPERATIONS),
+            commands::info(self, &["memory"]),
+            commands::info(self, &["server"]),
+        )
+        .await;
         loaded?;
         self.node = server.ok().as_deref().and_then(crate::location::node).map(str::to_owned);
         // Ignore a failed `INFO`. If the user lacks the permission, the scripts report that later.
@@ -202,7 +203,7 @@ impl VoterConnection {
         scoped: &[Box<ScopedRequest>],
         may_repeat: bool,
     ) -> Result<Option<Vec<String>>, VoterError> {
-        let layout = self.layout();
+        let layout = self.sharding.layout();
         let reply = self.send(&self.command(scoped, layout)).await?;
         if may_repeat && self.repair(&OPERATIONS, layout, &reply).await? {
             return Ok(None);
@@ -243,14 +244,15 @@ impl VoterConnection {
         scopes: impl ExactSizeIterator<Item = &'a Scope>,
         layout: KeyLayout,
     ) -> Cmd {
+        let key = |key| layout.key(key, &self.primary_info);
         let mut command = Cmd::with_capacity(8 + 16 * scopes.len(), 512 + 512 * scopes.len());
         command
             .arg("EVALSHA")
             .arg(&self.text_of(&OPERATIONS).hash)
             .arg(1 + 2 * scopes.len())
-            .arg(&*self.key(first.keys.memory(), layout));
+            .arg(&*key(first.keys.memory()));
         for scope in scopes {
-            command.arg(&*self.key(scope.keys.record(), layout)).arg(&*self.key(scope.keys.lease(), layout));
+            command.arg(&*key(scope.keys.record())).arg(&*key(scope.keys.lease()));
         }
 
         let lists = first.keys.lists.text();
@@ -272,7 +274,7 @@ impl VoterConnection {
         if matches!(reply, Value::ServerError(error) if error.kind() == Some(ServerErrorKind::NoScript)) {
             return self.load(script).await.map(|()| true);
         }
-        Ok(layout == KeyLayout::Ordinary && self.detect_sharding(reply))
+        Ok(layout == KeyLayout::Ordinary && self.sharding.detect(reply, &self.primary_info))
     }
 
     /// Sends an `EVALSHA` that bypasses the queue, and repeats it after a repair. Never use it for a grant,
@@ -283,19 +285,29 @@ impl VoterConnection {
         command: impl Fn(KeyLayout) -> Cmd,
     ) -> Result<Value, VoterError> {
         for _ in 0..MAX_REPEATS {
-            let layout = self.layout();
+            let layout = self.sharding.layout();
             let reply = self.send(&command(layout)).await?;
             if !self.repair(script, layout, &reply).await? {
                 return Ok(reply);
             }
         }
-        self.send(&command(self.layout())).await
+        self.send(&command(self.sharding.layout())).await
     }
 
     /// Subscribes to these channels. If the server refuses one of them, it refuses them all.
     pub(super) async fn subscribe(&self, channels: &[String]) -> Result<(), VoterError> {
         let mut connection = self.connection.clone();
         self.await_subscription_change(connection.subscribe(channels)).await
+    }
+
+    /// Subscribes to a channel for lock queue notifications, unless this connection is already subscribed.
+    pub(super) async fn subscribe_once(&self, channel: String) -> Result<(), VoterError> {
+        let mut channels = self.turn_channels.lock().await;
+        if !channels.contains(&channel) {
+            self.subscribe(std::slice::from_ref(&channel)).await?;
+            channels.push(channel);
+        }
+        Ok(())
     }
 
     pub(super) async fn unsubscribe(&self, channels: &[String]) -> Result<(), VoterError> {
@@ -434,7 +446,7 @@ impl Drop for VoterConnection {
 
 /// The login settings for the redis crate. `SELECT` is sent separately, because that crate drops the reason
 /// of a refusal. `CLIENT SETINFO` is not sent, because Redis 7.0 cannot read an ACL that names it.
-fn info(login: &Login<'_>) -> RedisConnectionInfo {
+fn connection_info(login: &Login<'_>) -> RedisConnectionInfo {
     let mut info =
         RedisConnectionInfo::default().set_protocol(ProtocolVersion::RESP3).set_skip_set_lib_name();
     if let Some(username) = login.username {

@@ -97,50 +97,51 @@ impl Future for PendingReply {
     }
 }
 
-impl VoterConnection {
-    pub(crate) fn send_request(
-        self: &Arc<Self>,
-        scoped: Box<ScopedRequest>,
-        timeout: Duration,
-    ) -> PendingReply {
-        let queue = QueueHandle { connection: Arc::clone(self), lane: Lane::of(timeout) };
-        let is_distant = self.liveness.round_trip() >= HIGH_LATENCY_ROUND_TRIP;
-        let (reply, starts_batch) = {
-            let mut state = queue.lock();
-            state.is_distant = is_distant;
-            if let Operation::Release { ballot } = scoped.request.operation
-                && state.in_flight > 0
-            {
-                state.record_release(ballot);
-            }
-
-            let may_send = state.may_send_command();
-            let is_only_one = state.in_flight == 0;
-            if may_send {
-                state.begin_sending();
-            }
-
-            if may_send && is_only_one && !matches!(scoped.request.operation, Operation::Observe { .. }) {
-                drop(state);
-                let unsent = SendOrderGuard(queue.clone());
-                return PendingReply::Unbatched(Box::pin(
-                    InFlightPermit(queue).send_single(scoped, timeout, unsent),
-                ));
-            }
-
-            let (reply_to, reply) = oneshot::channel();
-            state.push(scoped, Caller { timeout, reply_to, refusals: 0 });
-            (reply, may_send)
-        };
-
-        if starts_batch {
-            // Spawn after unlocking: a runtime that is shutting down drops the task at once, and the drop
-            // takes the same lock.
-            task::spawn(InFlightPermit(queue.clone()).collect_and_send(SendOrderGuard(queue)));
+/// Queues an election's request on this connection, or sends it alone.
+pub(crate) fn send_request(
+    connection: &Arc<VoterConnection>,
+    scoped: Box<ScopedRequest>,
+    timeout: Duration,
+) -> PendingReply {
+    let queue = QueueHandle { connection: Arc::clone(connection), lane: Lane::of(timeout) };
+    let is_distant = connection.liveness.round_trip() >= HIGH_LATENCY_ROUND_TRIP;
+    let (reply, starts_batch) = {
+        let mut state = queue.lock();
+        state.is_distant = is_distant;
+        if let Operation::Release { ballot } = scoped.request.operation
+            && state.in_flight > 0
+        {
+            state.record_release(ballot);
         }
-        PendingReply::Waiting(reply)
-    }
 
+        let may_send = state.may_send_command();
+        let is_only_one = state.in_flight == 0;
+        if may_send {
+            state.begin_sending();
+        }
+
+        if may_send && is_only_one && !matches!(scoped.request.operation, Operation::Observe { .. }) {
+            drop(state);
+            let unsent = SendOrderGuard(queue.clone());
+            return PendingReply::Unbatched(Box::pin(
+                InFlightPermit(queue).send_single(scoped, timeout, unsent),
+            ));
+        }
+
+        let (reply_to, reply) = oneshot::channel();
+        state.push(scoped, Caller { timeout, reply_to, refusals: 0 });
+        (reply, may_send)
+    };
+
+    if starts_batch {
+        // Spawn after unlocking: a runtime that is shutting down drops the task at once, and the drop
+        // takes the same lock.
+        task::spawn(InFlightPermit(queue.clone()).collect_and_send(SendOrderGuard(queue)));
+    }
+    PendingReply::Waiting(reply)
+}
+
+impl Batches {
     /// Returns a function that computes by how much the request's timeout must be extended for time spent in
     /// the queue. Call this method when the request begins.
     ///
@@ -151,7 +152,7 @@ impl VoterConnection {
         began: Moment,
         timeout: Duration,
     ) -> impl Fn() -> Option<Duration> {
-        let queue = self.batches.0.get(Lane::of(timeout));
+        let queue = self.0.get(Lane::of(timeout));
         let delay_before = lock(queue).local_send_delay(began);
         move || {
             let queue = lock(queue);

@@ -18,6 +18,14 @@ static MARKER: LazyLock<Script> = LazyLock::new(|| Script {
     plain: ScriptTexts::new(MARKER_TEXT),
 });
 
+/// The state of the marker script on one connection.
+#[derive(Default)]
+pub(crate) struct Marker {
+    /// The ID of the voter's data when the marker script was last loaded. A flag would not suffice: behind a
+    /// proxy, the server may be replaced while the connection stays open.
+    loaded_for: tokio::sync::Mutex<Option<Instance>>,
+}
+
 /// What must happen before an operation is sent, with regard to the cached script that marks a server as
 /// used.
 enum MarkerScriptStep {
@@ -47,17 +55,16 @@ impl MarkerScriptStep {
     }
 }
 
-impl VoterConnection {
+impl Marker {
     /// Whether [`Self::prepare`] has nothing to do for this operation.
     pub(crate) fn is_prepared_for(&self, operation: &Operation) -> bool {
         match MarkerScriptStep::of(operation) {
             MarkerScriptStep::None => true,
             MarkerScriptStep::CheckMarker => false,
-            MarkerScriptStep::LoadMarker(instance) => self
-                .marker_loaded_for
-                .try_lock()
-                .is_ok_and(|marker_loaded_for| *marker_loaded_for == Some(instance)),
-            MarkerScriptStep::AwaitMarker => self.marker_loaded_for.try_lock().is_ok(),
+            MarkerScriptStep::LoadMarker(instance) => {
+                self.loaded_for.try_lock().is_ok_and(|loaded_for| *loaded_for == Some(instance))
+            }
+            MarkerScriptStep::AwaitMarker => self.loaded_for.try_lock().is_ok(),
         }
     }
 
@@ -66,35 +73,38 @@ impl VoterConnection {
     /// false.
     pub(crate) async fn prepare(
         &self,
+        connection: &VoterConnection,
         operation: &Operation,
         may_be_unused: bool,
     ) -> Result<bool, VoterError> {
         match MarkerScriptStep::of(operation) {
             MarkerScriptStep::None => {}
             MarkerScriptStep::CheckMarker => {
-                return Ok(!may_be_unused || self.primary_info.may_have_moved() || self.has_marker().await?);
+                return Ok(!may_be_unused
+                    || connection.primary_info.may_have_moved()
+                    || is_cached(connection).await?);
             }
             MarkerScriptStep::LoadMarker(instance) => {
-                let mut marker_loaded_for = self.marker_loaded_for.lock().await;
-                if *marker_loaded_for != Some(instance) {
-                    self.load(&MARKER).await?;
-                    *marker_loaded_for = Some(instance);
+                let mut loaded_for = self.loaded_for.lock().await;
+                if *loaded_for != Some(instance) {
+                    load(connection).await?;
+                    *loaded_for = Some(instance);
                 }
             }
-            MarkerScriptStep::AwaitMarker => drop(self.marker_loaded_for.lock().await),
+            MarkerScriptStep::AwaitMarker => drop(self.loaded_for.lock().await),
         }
         Ok(false)
     }
+}
 
-    /// Marks the server as used.
-    pub(crate) async fn load_marker(&self) -> Result<(), VoterError> {
-        self.load(&MARKER).await
-    }
+/// Marks the server as used.
+pub(crate) async fn load(connection: &VoterConnection) -> Result<(), VoterError> {
+    connection.load(&MARKER).await
+}
 
-    /// Whether the server has cached the marker script, which proves earlier use. Tests with `EVALSHA`, because
-    /// the user may lack permission for `SCRIPT EXISTS`.
-    async fn has_marker(&self) -> Result<bool, VoterError> {
-        let reply = self.send(cmd("EVALSHA").arg(&MARKER.plain.of(self.trust).hash).arg(0)).await?;
-        Ok(!matches!(reply, Value::ServerError(error) if error.kind() == Some(ServerErrorKind::NoScript)))
-    }
+/// Whether the server has cached the marker script, which proves earlier use. Tests with `EVALSHA`, because
+/// the user may lack permission for `SCRIPT EXISTS`.
+async fn is_cached(connection: &VoterConnection) -> Result<bool, VoterError> {
+    let reply = connection.send(cmd("EVALSHA").arg(&MARKER.plain.of(connection.trust).hash).arg(0)).await?;
+    Ok(!matches!(reply, Value::ServerError(error) if error.kind() == Some(ServerErrorKind::NoScript)))
 }

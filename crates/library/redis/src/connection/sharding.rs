@@ -7,11 +7,11 @@
 //! layout in use.
 
 use std::borrow::Cow;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use redis::Value;
 
-use super::VoterConnection;
+use super::primary_info::PrimaryInfo;
 use crate::error::is_cross_slot;
 
 /// How the keys of elections are named.
@@ -21,25 +21,33 @@ pub(super) enum KeyLayout {
     Sharded,
 }
 
-impl VoterConnection {
+/// What one connection has found out about its server's sharding.
+#[derive(Default)]
+pub(super) struct Sharding {
+    is_sharded: AtomicBool,
+}
+
+impl KeyLayout {
+    /// Translates a key to its name on this server.
+    pub(super) fn key<'a>(self, key: &'a str, primary_info: &PrimaryInfo) -> Cow<'a, str> {
+        match self {
+            Self::Ordinary => primary_info.key(key),
+            Self::Sharded => with_shared_hash_tag(key),
+        }
+    }
+}
+
+impl Sharding {
     pub(super) fn layout(&self) -> KeyLayout {
         if self.is_sharded.load(Ordering::Relaxed) { KeyLayout::Sharded } else { KeyLayout::Ordinary }
     }
 
-    /// Translates a key to its name on this server.
-    pub(super) fn key<'a>(&self, key: &'a str, layout: KeyLayout) -> Cow<'a, str> {
-        match layout {
-            KeyLayout::Ordinary => self.primary_info.key(key),
-            KeyLayout::Sharded => with_shared_hash_tag(key),
-        }
-    }
-
     /// Returns and records whether this reply shows that the server is sharded. If so, the server has not
     /// executed the command.
-    pub(super) fn detect_sharding(&self, reply: &Value) -> bool {
+    pub(super) fn detect(&self, reply: &Value, primary_info: &PrimaryInfo) -> bool {
         let is_refused = matches!(reply, Value::ServerError(error) if is_cross_slot(error.code(), error.details().unwrap_or_default()));
         // In a Redis Cluster the key prefix is already the hash tag, so the sharded layout does not apply.
-        let is_sharded = is_refused && self.primary_info.key_prefix.is_none();
+        let is_sharded = is_refused && primary_info.key_prefix.is_none();
         self.is_sharded.fetch_or(is_sharded, Ordering::Relaxed);
         is_sharded
     }

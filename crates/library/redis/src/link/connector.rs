@@ -9,6 +9,7 @@ use quorate_proto::Moment;
 
 use super::group::{MemberInfo, PrimaryLocator, ask_node, own_id};
 use crate::connection::VoterConnection;
+use crate::connection::commands::members::cluster_nodes;
 use crate::connection::login::{Authenticator, PushHandler};
 use crate::connection::primary_info::PrimaryInfo;
 use crate::error::{Cause, VoterError, VoterErrorKind};
@@ -220,7 +221,7 @@ impl Connector {
 
         if let Some(primary) = &primary_info.primary
             && mode == "cluster"
-            && own_id(&connection.cluster_nodes().await?) != Some(&primary.server)
+            && own_id(&cluster_nodes(connection).await?) != Some(&primary.server)
         {
             let remedy = "let each node announce an address that leads to it from this host";
             return Err(VoterError::with(

@@ -11,7 +11,7 @@ mod survey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::connection::{REMOVE, SURVEY, Script, VoterConnection};
+use crate::connection::{REMOVE, SURVEY, Script, VoterConnection, commands};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::link::Link;
 use crate::scope::{OLD_RECORD_SUFFIX, Scope};
@@ -128,7 +128,9 @@ impl Admin<'_> {
         let after = format!("}}:{OLD_RECORD_SUFFIX}");
         let pattern = format!("{before}*{after}");
         let keys = self
-            .collect_scan_pages(async |connection, cursor| connection.keys(&pattern, cursor).await)
+            .collect_scan_pages(async |connection, cursor| {
+                commands::scan_keys(connection, &pattern, cursor).await
+            })
             .await?;
         let names = keys.iter().filter_map(|key| key.strip_prefix(&before)?.strip_suffix(&after));
         Ok(names.map(str::to_owned).collect())
@@ -142,7 +144,9 @@ impl Admin<'_> {
     pub async fn records(self) -> Result<Vec<(String, SurveyedRecord)>, VoterError> {
         let memory = self.scope.memory_key();
         let fields = self
-            .collect_scan_pages(async |connection, cursor| connection.fields(memory, cursor).await)
+            .collect_scan_pages(async |connection, cursor| {
+                commands::scan_hash(connection, memory, cursor).await
+            })
             .await?;
         let record = |[field, text]: &[String; 2]| {
             Some((field.strip_prefix('=')?.to_owned(), SurveyedRecord::from_field(text)))
@@ -160,7 +164,8 @@ impl Admin<'_> {
                 // `[nr]` matches `notes` and `record`, and skips the lease keys, which may be far more
                 // numerous.
                 let page = self.link.with_connection(self.timeout, async |connection| {
-                    connection.scan_keys_with_prefix(self.scope.prefix(), "{*}:[nr]*", &cursor).await
+                    commands::scan_keys_with_prefix(connection, self.scope.prefix(), "{*}:[nr]*", &cursor)
+                        .await
                 });
                 let Ok((next, keys)) = page.await else { return false };
                 elections.extend(keys.iter().filter_map(|key| election_of(key)));
@@ -182,8 +187,9 @@ impl Admin<'_> {
     /// Fails if the voter does not respond. A user without the right to `HSCAN` finds only the given names.
     pub async fn reserved_names(self, known: &[&str]) -> Result<Vec<String>, VoterError> {
         let key = self.scope.reservations_key();
-        let latest =
-            self.collect_scan_pages(async |connection, cursor| connection.fields(&key, cursor).await);
+        let latest = self.collect_scan_pages(async |connection, cursor| {
+            commands::scan_hash(connection, &key, cursor).await
+        });
         let latest = match latest.await {
             Err(error) if error.kind == VoterErrorKind::NoPerm => Vec::new(),
             other => other?,
@@ -221,7 +227,9 @@ impl Admin<'_> {
             elections.into_iter().map(|election| self.scope.key(election, "hint")).collect();
         let all = self
             .link
-            .with_connection(self.timeout, async |connection| connection.listeners(&channels).await)
+            .with_connection(self.timeout, async |connection| {
+                commands::listeners(connection, &channels).await
+            })
             .await?;
 
         let others = if all == 0 { Vec::new() } else { self.other_databases().await };
@@ -229,8 +237,10 @@ impl Admin<'_> {
             return Ok(ReleaseSubscribers { own: all, other_databases: others });
         }
 
-        let Ok(clients) =
-            self.link.with_connection(self.timeout, async |connection| connection.subscribers().await).await
+        let Ok(clients) = self
+            .link
+            .with_connection(self.timeout, async |connection| commands::subscribers(connection).await)
+            .await
         else {
             return Ok(ReleaseSubscribers { own: 0, other_databases: others });
         };
@@ -256,7 +266,9 @@ impl Admin<'_> {
     pub async fn has_replicas(self) -> Result<bool, VoterError> {
         let info = self
             .link
-            .with_connection(self.timeout, async |connection| connection.info(&["replication"]).await)
+            .with_connection(self.timeout, async |connection| {
+                commands::info(connection, &["replication"]).await
+            })
             .await?;
         Ok(info.lines().any(|line| line.strip_prefix("connected_slaves:").is_some_and(|count| count != "0")))
     }
@@ -266,7 +278,7 @@ impl Admin<'_> {
     async fn other_databases(self) -> Vec<u32> {
         let info = self
             .link
-            .with_connection(self.timeout, async |connection| connection.info(&["keyspace"]).await)
+            .with_connection(self.timeout, async |connection| commands::info(connection, &["keyspace"]).await)
             .await;
         let info = info.unwrap_or_default();
         let used = info.lines().filter_map(|line| line.strip_prefix("db")?.split_once(':')?.0.parse().ok());
@@ -321,7 +333,9 @@ impl Admin<'_> {
         let of_sets = (0..HISTORY_BUCKETS).map(|bucket| format!("history:{bucket}"));
         let kinds = of_sets.chain(["history", "history:singles", "wishes"].map(str::to_owned));
         let keys: Vec<_> = kinds.map(|kind| format!("{}:notes:{kind}", self.scope.memory_key())).collect();
-        self.link.with_connection(self.timeout, async |connection| connection.delete(&keys).await).await
+        self.link
+            .with_connection(self.timeout, async |connection| commands::delete(connection, &keys).await)
+            .await
     }
 
     /// Removes each election's lease key, and its record in the old storage format 1.
@@ -348,7 +362,9 @@ impl Admin<'_> {
     async fn read_record_fields(self) -> Result<Option<BTreeMap<String, String>>, VoterError> {
         let memory = self.scope.memory_key();
         let fields = match self
-            .collect_scan_pages(async |connection, cursor| connection.fields(memory, cursor).await)
+            .collect_scan_pages(async |connection, cursor| {
+                commands::scan_hash(connection, memory, cursor).await
+            })
             .await
         {
             Err(error) if error.kind == VoterErrorKind::NoPerm => return Ok(None),
@@ -392,7 +408,7 @@ impl Admin<'_> {
         let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
         self.link
             .with_connection(self.timeout, async |connection| {
-                let fields = connection.run_admin(script, &keys, arguments).await?;
+                let fields = commands::run_admin(connection, script, &keys, arguments).await?;
                 match fields.first().map(String::as_str) {
                     Some("replica") => Err(VoterError::new(VoterErrorKind::Replica)),
                     _ => Ok(fields),

@@ -15,6 +15,7 @@ use futures_util::future;
 use quorate_host::clock;
 use quorate_proto::{Moment, Now, TrustServers};
 
+use crate::connection::commands::{self, members, moved_address};
 use crate::connection::{PROBE, VoterConnection, products};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::link::Link;
@@ -122,9 +123,12 @@ impl Inspector<'_> {
                 lacking.retain(|right| !CLEANUP_PERMISSIONS.contains(&right.as_str()));
 
                 let channels = [self.scope.notification_channel().to_owned()];
-                let listeners = connection.listeners(&channels).await.ok();
-                let (backlog_ttl, address_check_failure) =
-                    future::join(connection.backlog_ttl(), connection.failing_checks(self.scope)).await;
+                let listeners = commands::listeners(connection, &channels).await.ok();
+                let (backlog_ttl, address_check_failure) = future::join(
+                    commands::backlog_ttl(connection),
+                    moved_address::failing_checks(connection, self.scope),
+                )
+                .await;
                 let subscribe_error = connection.subscribe(&channels).await.err();
                 if subscribe_error.is_none() {
                     match connection.unsubscribe(&channels).await {
@@ -165,8 +169,8 @@ impl Inspector<'_> {
         };
 
         let sentinel = Link::with_kind(self.link.settings().clone(), ServerKind::Sentinel);
-        let queries =
-            sentinel.with_connection(self.timeout, async |connection| connection.monitored_primary().await);
+        let queries = sentinel
+            .with_connection(self.timeout, async |connection| members::monitored_primary(connection).await);
         let Ok(Some(monitored_primary)) = queries.await else { return error };
 
         let mut group = Group { primary_name: Some(monitored_primary.name), ..itself };
@@ -192,7 +196,7 @@ async fn fetch_server_facts(
     connection: &VoterConnection,
     lacking: &mut Vec<String>,
 ) -> Result<BTreeMap<String, String>, VoterError> {
-    let text = match connection.info(&[]).await {
+    let text = match commands::info(connection, &[]).await {
         Ok(text) => text,
         // Ignore the error: with `trustServers`, the scripts do not need `INFO`. If the connection has
         // failed, the next command reports that.
@@ -229,7 +233,8 @@ async fn probe_permissions(
     let keys = [scope.memory_key(), scope.record_key(), scope.lease_key()];
     let all_keys = format!("~{}*", connection.primary_info.key(scope.prefix()));
 
-    let refused = match connection.run_admin(&PROBE, &keys, &[scope.notification_channel()]).await {
+    let refused = match commands::run_admin(connection, &PROBE, &keys, &[scope.notification_channel()]).await
+    {
         Ok(refused) => refused,
         Err(failure) if failure.kind == VoterErrorKind::NoPerm && failure.advice().0.contains("key") => {
             lacking.push(all_keys);

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::connection::VoterConnection;
+use crate::connection::{VoterConnection, commands};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::link::Link;
 use crate::scope::Scope;
@@ -178,7 +178,8 @@ impl<'a> NotesRequest<'a> {
     }
 
     pub(crate) async fn send_on(&self, connection: &VoterConnection) -> Result<Vec<Vec<Note>>, VoterError> {
-        let kinds = connection.note(&self.keys, self.max_notes_per_key, &self.writes).await?;
+        let kinds =
+            commands::exchange_notes(connection, &self.keys, self.max_notes_per_key, &self.writes).await?;
         let read = |note: &[String]| {
             let [name, text, left] = note else { return None };
             let left = Duration::from_millis(left.parse().ok()?);

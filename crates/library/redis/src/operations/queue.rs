@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::connection::commands;
 use crate::error::{VoterError, VoterErrorKind};
 use crate::link::Link;
 use crate::link::tickets::TurnNotifiers;
@@ -87,7 +88,7 @@ impl Ticket {
             let connection = self.link.connection(timeout).await?;
             connection.subscribe_once([&channels, &self.text[..16]].concat()).await?;
             let keys = [&queue, self.scope.lease_key(), self.scope.memory_key()];
-            connection.queue(&keys, &[action, &self.text, &channels]).await
+            commands::visit_queue(&connection, &keys, &[action, &self.text, &channels]).await
         };
 
         let timed_out = |_| VoterError::new(VoterErrorKind::Timeout);

@@ -13,7 +13,7 @@ use quorate_proto::{ListVersion, Moment, Operation, ServerUse, VoterRequest, Vot
 
 use super::moved_address::AddressGuard;
 use crate::connection::VoterConnection;
-use crate::connection::batches::PendingReply;
+use crate::connection::batches::{self, PendingReply};
 use crate::connection::timeout::{self, TimedOut};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::link::Link;
@@ -68,7 +68,7 @@ impl<'a> Call<'a> {
     pub(crate) async fn send(&mut self, link: &Link, who: &str) -> Outcome {
         let Self { started_at, timeout, .. } = *self;
         let open = link.shared().healthy_connection();
-        let open = open.filter(|connection| connection.is_prepared_for(&self.request.operation));
+        let open = open.filter(|connection| connection.marker.is_prepared_for(&self.request.operation));
         let was_open = open.is_some();
         let (connection, sent) = match open {
             Some(connection) => (Arc::clone(&self.connection.insert((connection, started_at)).0), None),
@@ -89,9 +89,10 @@ impl<'a> Call<'a> {
         };
 
         let now = if was_open { started_at } else { clock::now().at };
-        let pending = sent.unwrap_or_else(|| connection.send_request(self.scoped_request(who), timeout));
+        let pending =
+            sent.unwrap_or_else(|| batches::send_request(&connection, self.scoped_request(who), timeout));
         let is_queued = matches!(pending, PendingReply::Waiting(_));
-        let timeout_extension = is_queued.then(|| connection.timeout_extension(started_at, timeout));
+        let timeout_extension = is_queued.then(|| connection.batches.timeout_extension(started_at, timeout));
         let timeout_extension = || timeout_extension.as_ref()?();
 
         let shared = link.shared();
@@ -144,7 +145,8 @@ impl<'a> Call<'a> {
         let connection = link.connection(self.timeout).await?;
         self.connection = Some((Arc::clone(&connection), clock::now().at));
         let may_be_unused = !lock(&link.shared().known).has_seen_floor;
-        self.is_server_used = connection.prepare(&self.request.operation, may_be_unused).await?;
+        self.is_server_used =
+            connection.marker.prepare(&connection, &self.request.operation, may_be_unused).await?;
         let sent = early.filter(|(suspect, _)| Arc::ptr_eq(suspect, &connection)).map(|(_, sent)| sent);
         Ok((connection, sent))
     }
@@ -160,7 +162,7 @@ impl<'a> Call<'a> {
         let suspect = shared.connected().filter(|open| {
             is_confirm && open.liveness.suspected_dead_for().is_some_and(|silence| silence < self.timeout)
         })?;
-        let mut pending = suspect.send_request(self.scoped_request(""), self.timeout);
+        let mut pending = batches::send_request(&suspect, self.scoped_request(""), self.timeout);
         // Poll the future once, which sends the request.
         (&mut pending).now_or_never().is_none().then_some((suspect, pending))
     }
@@ -172,7 +174,7 @@ impl<'a> Call<'a> {
             && let Some(suspect) =
                 shared.connected().filter(|open| open.liveness.suspected_dead_for().is_some())
         {
-            let pending = suspect.send_request(self.scoped_request(""), self.timeout);
+            let pending = batches::send_request(&suspect, self.scoped_request(""), self.timeout);
             task::spawn(tokio::time::timeout(self.timeout, pending));
         }
     }

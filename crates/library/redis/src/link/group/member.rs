@@ -7,6 +7,7 @@ use quorate_proto::{Peer, Primary, WitnessReport};
 
 use super::cluster_nodes::{Node, slot_of};
 use crate::connection::VoterConnection;
+use crate::connection::commands::members::{ask_sentinel, cluster_nodes, other_sentinels};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::link::Link;
 use crate::settings::{Address, Group};
@@ -62,7 +63,7 @@ pub(crate) async fn ask_node(
     group: &Group,
     key_prefix: &str,
 ) -> Result<MemberInfo, VoterError> {
-    from_cluster_nodes(&connection.cluster_nodes().await?, address, group, slot_of(key_prefix))
+    from_cluster_nodes(&cluster_nodes(connection).await?, address, group, slot_of(key_prefix))
 }
 
 /// Asks a Sentinel for the primary, or a cluster node for the owner of `slot`.
@@ -74,7 +75,7 @@ pub(super) async fn send_request(
 ) -> Result<MemberInfo, VoterError> {
     let Some(name) = &group.primary_name else {
         let nodes =
-            member.with_connection(timeout, async |connection| connection.cluster_nodes().await).await?;
+            member.with_connection(timeout, async |connection| cluster_nodes(connection).await).await?;
         return from_cluster_nodes(&nodes, member.address(), group, slot);
     };
     let response =
@@ -93,7 +94,7 @@ async fn query_sentinel(
     name: &str,
     group: &Group,
 ) -> Result<MemberInfo, VoterError> {
-    let (reported, peers) = join(connection.sentinel(name), peers(connection, name, group)).await;
+    let (reported, peers) = join(ask_sentinel(connection, name), peers(connection, name, group)).await;
     let Some(reported) = reported? else {
         return Err(VoterError::new(VoterErrorKind::Witnesses)
             .with_problem(&format!("it watches no primary {name:?}"))
@@ -132,7 +133,7 @@ async fn peers(
     if !group.discovers_sentinels() {
         return Ok(Vec::new());
     }
-    let mut others = connection.other_sentinels(name).await?;
+    let mut others = other_sentinels(connection, name).await?;
     others.retain(|other| is_host(&other.host));
     others.sort_by_key(|other| other.peer.silent_for);
     others.truncate(MAX_PEERS);

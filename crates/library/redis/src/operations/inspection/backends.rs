@@ -10,6 +10,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::fields;
+use crate::connection::commands;
 use crate::link::Link;
 use crate::settings::{Address, VoterSettings};
 
@@ -50,9 +51,9 @@ pub(crate) async fn find(
                 .iter()
                 .map(|(_, settings)| Link::new(settings.clone()).for_prefix(key_prefix))
                 .collect();
-            let queries = links
-                .iter()
-                .map(|link| link.with_connection(timeout, async |connection| connection.info(&[]).await));
+            let queries = links.iter().map(|link| {
+                link.with_connection(timeout, async |connection| commands::info(connection, &[]).await)
+            });
 
             for ((address, _), info) in round.iter().zip(join_all(queries).await) {
                 let mut facts = fields(&info.unwrap_or_default());

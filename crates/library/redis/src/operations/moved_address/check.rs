@@ -8,7 +8,8 @@ use quorate_proto::moved_address::{Check, CheckFailure, Finding, is_other_primar
 use quorate_proto::{Operation, TrustServers, VoterResponse};
 
 use super::TaskContext;
-use crate::connection::VoterConnection;
+use crate::connection::commands::moved_address::{note_failing_checks, suspend_turns, take_turn};
+use crate::connection::{VoterConnection, marker};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::link::connector::Connector;
 use crate::lock;
@@ -87,14 +88,14 @@ impl RunningCheck {
         // Grants may be waiting for the end of this check.
         let (old, scope) = (Arc::clone(old), scope.clone());
         task::spawn(tokio::time::timeout(old.command_timeout, async move {
-            old.note_failing_checks(&scope, error.kind, lifetime).await;
+            note_failing_checks(&old, &scope, error.kind, lifetime).await;
         }));
     }
 
     /// Whether this process may check now.
     async fn wait_for_turn(&self, check: &Check) -> bool {
         for tries in 1..=Check::TURN_TRIES {
-            if self.0.old.take_turn(&self.0.scope, Check::TURN).await {
+            if take_turn(&self.0.old, &self.0.scope, Check::TURN).await {
                 return true;
             }
             if tries < Check::TURN_TRIES {
@@ -131,9 +132,9 @@ impl RunningCheck {
             return Ok(Finding::NoMove);
         }
 
-        old.suspend_turns(scope, check.ttl).await;
+        suspend_turns(old, scope, check.ttl).await;
         // The first lock on that server must wait, so that all holders can reserve in time.
-        new.load_marker().await?;
+        marker::load(new).await?;
         let connection = connector.make_ready(logged_in).await?;
         Ok(Finding::Moved { connection, ours: after.memory.instance })
     }

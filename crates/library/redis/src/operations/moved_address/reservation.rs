@@ -10,6 +10,7 @@ use quorate_proto::whole_ms;
 
 use super::TaskContext;
 use crate::connection::VoterConnection;
+use crate::connection::commands::moved_address;
 
 /// Returns `None` if no move is known, or the other server has not responded.
 pub(super) async fn reserve_or_follow(
@@ -47,10 +48,10 @@ async fn reserve(
         if kind == LeaseRequestKind::Renewal { "1" } else { "0" },
         if reservation.counts_waiters(now) { scope.notification_channel() } else { "" },
     ];
-    let text = reservation.connection().reserve(scope, *list, arguments).await.ok()?;
+    let text = moved_address::reserve(reservation.connection(), scope, *list, arguments).await.ok()?;
     Some(match text.split('\t').collect::<Vec<_>>()[..] {
         ["reserved", ready, waiters] => {
-            reservation.connection().note_reservation(scope, ttl).await;
+            moved_address::note_reservation(reservation.connection(), scope, ttl).await;
             ReservationResponse::Reserved { ready: ready.parse().ok(), has_waiters: waiters == "1" }
         }
         ["taken"] => ReservationResponse::Taken,
