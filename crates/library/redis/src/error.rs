@@ -39,6 +39,8 @@ pub(crate) enum Cause {
     DisabledCommand,
     /// The server's data has the expected list of voters, but was written for another voter in that list.
     WrongVoterName,
+    /// The server's `NOPERM` message mentions a key.
+    KeyDenied,
     /// A node of a cluster was expected, and a standalone server responds.
     Standalone,
 }
@@ -106,73 +108,92 @@ words! {
 }
 
 impl VoterErrorKind {
-    /// The kind's default message: the problem, a semicolon, and the remedy. The problem is worded to fit one
-    /// voter or several, as in "a, b: no answer in time".
-    const fn message(self) -> &'static str {
-        match self {
-            Self::Timeout => "no answer in time; is the server stopped, overloaded or cut off?",
-            Self::Refused => "nothing listens at the address; start the server or correct the voter's url",
+    /// The kind's default problem and remedy. The problem is worded to fit one voter or several,
+    /// as in "a, b: no answer in time".
+    const fn advice(self) -> (&'static str, Option<&'static str>) {
+        let (problem, remedy) = match self {
+            Self::Timeout => ("no answer in time", "is the server stopped, overloaded or cut off?"),
+            Self::Refused => {
+                ("nothing listens at the address", "start the server or correct the voter's url")
+            }
             Self::Unreachable => {
-                "no connection, or closed by the other end; check the server and the network"
+                ("no connection, or closed by the other end", "check the server and the network")
             }
-            Self::Dns => "the host name does not resolve; correct the voter's url or the name service",
-            Self::Tls => {
-                "no TLS session; check scheme and port, the server's name, and the certificates of both sides"
-            }
-            Self::Credentials => "cannot read the configured password; check its file or variable",
-            Self::NoAuth => {
-                "a password is needed (NOAUTH); set `auth` or --password-file, or password_file in a library"
-            }
-            Self::WrongPass => {
-                "wrong user or password (WRONGPASS); correct the configured user and password, or the server's ACL"
-            }
+            Self::Dns => ("the host name does not resolve", "correct the voter's url or the name service"),
+            Self::Tls => (
+                "no TLS session",
+                "check scheme and port, the server's name, and the certificates of both sides",
+            ),
+            Self::Credentials => ("cannot read the configured password", "check its file or variable"),
+            Self::NoAuth => (
+                "a password is needed (NOAUTH)",
+                "set `auth` or --password-file, or password_file in a library",
+            ),
+            Self::WrongPass => (
+                "wrong user or password (WRONGPASS)",
+                "correct the configured user and password, or the server's ACL",
+            ),
             Self::NoPerm => {
-                "the user lacks a right (NOPERM); grant the rights listed in docs/operate/redis.md"
+                ("the user lacks a right (NOPERM)", "grant the rights listed in docs/operate/redis.md")
             }
-            Self::Protected => {
-                "protected mode lets in no other host (DENIED); set a password on the server (requirepass) and configure it \
-                 for this voter, or, in a closed network, set protected-mode to no"
+            Self::Protected => (
+                "protected mode lets in no other host (DENIED)",
+                "set a password on the server (requirepass) and configure it \
+                 for this voter, or, in a closed network, set protected-mode to no",
+            ),
+            Self::Loading => {
+                ("still reading its data from disk (LOADING)", "it votes again when that is done")
             }
-            Self::Loading => "still reading its data from disk (LOADING); it votes again when that is done",
-            Self::Busy => {
-                "busy with a script of another client (BUSY); end it with SCRIPT KILL. If that answers UNKILLABLE, the script has \
-                 written: wait for its end, or type SHUTDOWN NOSAVE and start the server again"
-            }
+            Self::Busy => (
+                "busy with a script of another client (BUSY)",
+                "end it with SCRIPT KILL. If that answers UNKILLABLE, the script has \
+                 written: wait for its end, or type SHUTDOWN NOSAVE and start the server again",
+            ),
             Self::Misconf => {
-                "no writes, because saving to disk fails (MISCONF); free the disk or stop saving"
+                ("no writes, because saving to disk fails (MISCONF)", "free the disk or stop saving")
             }
-            Self::NoReplicas => {
-                "no writes, because too few replicas follow (NOREPLICAS); set min-replicas-to-write to 0, a voter needs no replicas"
+            Self::NoReplicas => (
+                "no writes, because too few replicas follow (NOREPLICAS)",
+                "set min-replicas-to-write to 0, a voter needs no replicas",
+            ),
+            Self::ReadOnly => {
+                ("no writes (READONLY): it is a replica", "a voter must be an independent primary")
             }
-            Self::ReadOnly => "no writes (READONLY): it is a replica; a voter must be an independent primary",
             Self::OutOfMemory => {
-                "no writes, because the memory is full (OOM); raise maxmemory or free memory"
+                ("no writes, because the memory is full (OOM)", "raise maxmemory or free memory")
             }
-            Self::Cluster => {
-                "the keys are not served there; this is temporary while a cluster fails over or moves their slot, else see `CLUSTER INFO`"
-            }
-            Self::Witnesses => {
-                "no majority of the witnesses names one primary; this is temporary during a failover, else `quorate check` shows what each says"
-            }
-            Self::MaxClients => "no connection left (maxclients); raise maxclients or close idle clients",
-            Self::Replica => "it is a replica; a voter must be an independent primary",
-            Self::Mismatch => {
-                "its data belongs to another configuration; give the voters, names and version that wrote it, or see \"Change the list of voters\" in docs/operate/redis.md"
-            }
+            Self::Cluster => (
+                "the keys are not served there",
+                "this is temporary while a cluster fails over or moves their slot, else see `CLUSTER INFO`",
+            ),
+            Self::Witnesses => (
+                "no majority of the witnesses names one primary",
+                "this is temporary during a failover, else `quorate check` shows what each says",
+            ),
+            Self::MaxClients => ("no connection left (maxclients)", "raise maxclients or close idle clients"),
+            Self::Replica => ("it is a replica", "a voter must be an independent primary"),
+            Self::Mismatch => (
+                "its data belongs to another configuration",
+                "give the voters, names and version that wrote it, or see \"Change the list of voters\" in docs/operate/redis.md",
+            ),
             Self::Duplicate => {
-                "the same server as another voter, so neither counts; give each voter a server of its own"
+                ("the same server as another voter, so neither counts", "give each voter a server of its own")
             }
-            Self::Garbage => {
-                "no answer in the Redis protocol; check the voter's port, and write rediss:// if the server uses TLS"
-            }
-            Self::Malformed => {
-                "an answer that Quorate never writes; if somebody edited its data by hand, `quorate reset` removes it"
-            }
-            Self::Unsuitable => {
-                "a kind of server that cannot vote; use Redis or Valkey, see \"Which servers can vote\" in docs/operate/redis.md"
-            }
-            Self::Other => "an error of the server",
-        }
+            Self::Garbage => (
+                "no answer in the Redis protocol",
+                "check the voter's port, and write rediss:// if the server uses TLS",
+            ),
+            Self::Malformed => (
+                "an answer that Quorate never writes",
+                "if somebody edited its data by hand, `quorate reset` removes it",
+            ),
+            Self::Unsuitable => (
+                "a kind of server that cannot vote",
+                "use Redis or Valkey, see \"Which servers can vote\" in docs/operate/redis.md",
+            ),
+            Self::Other => return ("an error of the server", None),
+        };
+        (problem, Some(remedy))
     }
 }
 
@@ -193,10 +214,7 @@ impl VoterError {
     }
 
     fn parts(&self) -> (&str, Option<&str>) {
-        let (what, usual) = match self.kind.message().split_once("; ") {
-            Some((what, remedy)) => (what, Some(remedy)),
-            None => (self.kind.message(), None),
-        };
+        let (what, usual) = self.kind.advice();
         (self.problem.as_deref().unwrap_or(what), self.remedy.as_deref().or(usual))
     }
 

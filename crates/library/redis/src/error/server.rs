@@ -1,6 +1,6 @@
 //! Turns a server's error reply into a kind of error and a remedy.
 
-use super::{VoterError, VoterErrorKind};
+use super::{Cause, VoterError, VoterErrorKind};
 
 /// How much of a server's message is kept, in characters.
 const MAX_MESSAGE_CHARS: usize = 160;
@@ -41,10 +41,11 @@ impl VoterError {
             .unwrap_or(VoterErrorKind::Other);
         let missing_acl_rule =
             (kind == VoterErrorKind::NoPerm).then(|| missing_permission(message)).flatten();
+        let cause = (kind == VoterErrorKind::NoPerm && detail.contains("key")).then_some(Cause::KeyDenied);
         let remedy = remedy_from_message(&whole).map(str::to_owned);
         // The server's own text is long, and explains `HELLO` to the authors of clients.
         let detail = if kind == VoterErrorKind::NoAuth { String::new() } else { detail };
-        Self { remedy, missing_acl_rule, ..Self::with(kind, detail) }
+        Self { remedy, missing_acl_rule, cause, ..Self::with(kind, detail) }
     }
 
     /// Adds the command that grants the missing right to this user, if the server named the right.

@@ -17,7 +17,7 @@ use quorate_proto::{Moment, Now, TrustServers};
 
 use crate::connection::commands::{self, members, moved_address};
 use crate::connection::{PROBE, VoterConnection, products};
-use crate::error::{VoterError, VoterErrorKind};
+use crate::error::{Cause, VoterError, VoterErrorKind};
 use crate::link::Link;
 use crate::link::connector::ServerKind;
 use crate::scope::Scope;
@@ -236,7 +236,7 @@ async fn probe_permissions(
     let refused = match commands::run_admin(connection, &PROBE, &keys, &[scope.notification_channel()]).await
     {
         Ok(refused) => refused,
-        Err(failure) if failure.kind == VoterErrorKind::NoPerm && failure.advice().0.contains("key") => {
+        Err(failure) if failure.has_cause(Cause::KeyDenied) => {
             lacking.push(all_keys);
             return Ok(Vec::new());
         }
