@@ -155,15 +155,15 @@ impl VoterConnection {
     pub(super) async fn hello(&mut self) -> Result<String, VoterError> {
         // The redis crate has sent a `HELLO` to log in, but does not show the reply.
         let hello = self.call(cmd("HELLO").arg(3)).await?;
-        let map_field = |name| map_field(&hello, name).unwrap_or_default();
-        if let Some(error) = products::unsupported_by_hello(|name| self::map_field(&hello, name)) {
+        let field = |name| map_field(&hello, name).unwrap_or_default();
+        if let Some(error) = products::unsupported_by_hello(|name| map_field(&hello, name)) {
             return Err(error);
         }
-        self.is_replica = map_field("mode") == "standalone" && map_field("role") == "replica";
-        map_field("version").clone_into(&mut self.version);
+        self.is_replica = field("mode") == "standalone" && field("role") == "replica";
+        field("version").clone_into(&mut self.version);
         let major = self.version.split('.').next().and_then(|digits| digits.parse::<u32>().ok());
         self.supports_script_flags = major.is_some_and(|major| major >= MIN_VERSION_WITH_SCRIPT_FLAGS);
-        Ok(map_field("mode").to_owned())
+        Ok(field("mode").to_owned())
     }
 
     pub(super) async fn select(&self, endpoint: &Endpoint) -> Result<(), VoterError> {
@@ -490,9 +490,9 @@ fn text(value: Value) -> Option<String> {
     }
 }
 
-fn map_field<'a>(hello: &'a Value, name: &str) -> Option<&'a str> {
-    let Value::Map(facts) = hello else { return None };
-    facts.iter().find_map(|(key, value)| match (key, value) {
+fn map_field<'a>(map: &'a Value, name: &str) -> Option<&'a str> {
+    let Value::Map(fields) = map else { return None };
+    fields.iter().find_map(|(key, value)| match (key, value) {
         (Value::BulkString(key), Value::BulkString(value)) if key == name.as_bytes() => {
             std::str::from_utf8(value).ok()
         }

@@ -128,7 +128,7 @@ impl Voter {
     /// failed.
     #[must_use]
     pub fn known(&self, scope: &Scope) -> Option<KnownVoter> {
-        lock(&self.link.shared().known).info(scope)
+        lock(&self.link.shared().known).known(scope)
     }
 
     /// The shortest round-trip time on the open connection. Unlike the latest round trip, the minimum does
@@ -162,12 +162,12 @@ impl Voter {
     #[must_use]
     pub fn warnings(&self, scope: &Scope) -> Warnings {
         let shared = self.link.shared();
-        let notifications = shared.subscriptions.failure(scope.keys.notification()).map(Box::new);
+        let subscription = shared.subscriptions.failure(scope.keys.notification()).map(Box::new);
         let checks_fail_until = *lock(&shared.checks_fail_until);
         Warnings {
             are_address_checks_failing: checks_fail_until
                 .is_some_and(|until| clock::now().at.is_before(until)),
-            subscription: notifications,
+            subscription,
             password: shared.connector.authenticator.password_error().map(Box::new),
             hidden_sentinels: self
                 .link

@@ -191,7 +191,7 @@ fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
         state.begin_sending();
         drop(state);
         runtime.spawn(task::bind_to_process(
-            InFlightPermit(queue.clone()).take(batch, SendOrderGuard(queue.clone())),
+            InFlightPermit(queue.clone()).send_batch(batch, SendOrderGuard(queue.clone())),
         ));
     }
 }
@@ -234,11 +234,11 @@ impl InFlightPermit {
         tokio::task::yield_now().await;
         let batch = self.0.lock().next();
         if !batch.is_empty() {
-            self.take(batch, unsent).await;
+            self.send_batch(batch, unsent).await;
         }
     }
 
-    async fn take(self, batch: Vec<QueuedRequest>, unsent: SendOrderGuard) {
+    async fn send_batch(self, batch: Vec<QueuedRequest>, unsent: SendOrderGuard) {
         // Use the batch's longest timeout. No caller waits longer, and a wait for a silent server must not
         // keep the connection alive.
         let limit = batch.iter().map(|waiting| waiting.caller.timeout).max().unwrap_or_default();

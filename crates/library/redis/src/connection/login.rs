@@ -93,14 +93,14 @@ impl Authenticator {
         command_timeout: Duration,
     ) {
         if let (Some(PasswordSource::File(file)), Some(sent)) = (&settings.credentials.password, sent) {
-            let follower = PasswordFileWatcher {
+            let watcher = PasswordFileWatcher {
                 voter: settings.name.clone(),
                 user: settings.username().to_owned(),
                 file: file.clone(),
                 last_read: Arc::clone(&self.password),
                 command_timeout,
             };
-            task::spawn(follower.reauthenticate_on_change(Arc::downgrade(connection), sent));
+            task::spawn(watcher.reauthenticate_on_change(Arc::downgrade(connection), sent));
         }
     }
 }

@@ -16,11 +16,11 @@ const UNSUPPORTED_PRODUCTS: [(&str, &str, &str); 2] = [
 /// "scripts".
 const INFO_DENIED_ERROR: &str = "command is not allowed from script";
 
-/// An error if a product that cannot vote gave this reply to `HELLO`. `map_field` returns the text of a
+/// An error if a product that cannot vote gave this reply to `HELLO`. `field_of` returns the text of a
 /// field.
-pub(crate) fn unsupported_by_hello<'a>(map_field: impl Fn(&str) -> Option<&'a str>) -> Option<VoterError> {
+pub(crate) fn unsupported_by_hello<'a>(field_of: impl Fn(&str) -> Option<&'a str>) -> Option<VoterError> {
     UNSUPPORTED_PRODUCTS.into_iter().find_map(|(field, name, why)| {
-        let version = map_field(field)?;
+        let version = field_of(field)?;
         Some(unsuitable_server_error(format!("{name} {}: {why}", sanitized(version))))
     })
 }

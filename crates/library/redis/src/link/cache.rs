@@ -62,12 +62,12 @@ impl VoterCache {
         instance: Instance,
         interval: Duration,
     ) -> Option<ClockReading> {
-        let known = self.info(scope).filter(|known| known.memory.instance == instance);
+        let known = self.known(scope).filter(|known| known.memory.instance == instance);
         self.polls.share(clock::now().at, interval, known.map(|known| known.reading), self.responded)
     }
 
     /// The cached state of the voter, if it applies to `scope` and the last request succeeded.
-    pub(crate) fn info(&self, scope: &Scope) -> Option<KnownVoter> {
+    pub(crate) fn known(&self, scope: &Scope) -> Option<KnownVoter> {
         let voter = self.voter.as_ref().filter(|(of, _)| self.failure.is_none() && of.can_batch_with(scope));
         voter.map(|&(_, known)| known)
     }

@@ -67,7 +67,7 @@ pub(crate) struct PrimaryLocator {
     slot: u16,
     credentials: Credentials,
     configured: Vec<Link>,
-    rule: Mutex<WitnessSource>,
+    source: Mutex<WitnessSource>,
     /// The result channel of the next query, which is not sent yet, and the longest timeout among its waiting
     /// callers.
     next: Mutex<Option<(watch::Receiver<Option<PrimaryResult>>, Duration)>>,
@@ -107,13 +107,13 @@ impl PrimaryLocator {
     pub(crate) fn new(group: Group, credentials: &Credentials, key_prefix: Option<Arc<str>>) -> Self {
         let credentials =
             if key_prefix.is_some() { credentials.clone() } else { credentials.for_sentinels() };
-        let rule = if group.discovers_sentinels() {
+        let source = if group.discovers_sentinels() {
             WitnessSource::Discovered(Box::new(Discovered::new(&group)))
         } else {
             WitnessSource::Configured(Witnesses::new(group.members.len(), Mutation::default()))
         };
         let mut new = Self {
-            rule: Mutex::new(rule),
+            source: Mutex::new(source),
             slot: key_prefix.as_deref().map_or(0, cluster_nodes::slot_of),
             group,
             key_prefix,
@@ -167,7 +167,7 @@ impl PrimaryLocator {
     /// Why the Sentinels that the URL does not name cannot be queried. While this is `Some`, a single
     /// Sentinel determines the primary.
     pub(crate) fn sentinel_discovery_error(&self) -> Option<VoterError> {
-        if let WitnessSource::Discovered(discovered) = &*lock(&self.rule) {
+        if let WitnessSource::Discovered(discovered) = &*lock(&self.source) {
             discovered.hidden.clone()
         } else {
             None
@@ -340,7 +340,7 @@ impl PrimaryLocator {
             return (*first).clone().and(&format!("at all {members}"));
         }
 
-        let highest = lock(&self.rule).witnesses().highest_epoch();
+        let highest = lock(&self.source).witnesses().highest_epoch();
         let reported = responses.iter().map(|(member, response)| match response {
             Ok(MemberInfo { witness_report, address, .. }) if witness_report.primary.epoch < highest => {
                 format!(
@@ -384,7 +384,7 @@ impl PrimaryLocator {
             let named = newest_member_info(&responses).cloned();
             (responses, named)
         };
-        let witnesses = lock(&self.rule).witnesses().count();
+        let witnesses = lock(&self.source).witnesses().count();
         GroupSurvey {
             group: self.group.clone(),
             verdict: named.ok_or_else(|| self.failure(&responses)),

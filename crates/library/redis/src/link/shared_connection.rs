@@ -125,7 +125,7 @@ struct LaneState {
     /// When the last attempt ended.
     last_attempt_ended_at: Moment,
     /// The timeout of a connection attempt, derived from the longest timeout among the requests of this
-    /// timeout class that had to connect.
+    /// lane that had to connect.
     limit: Duration,
 }
 
@@ -432,7 +432,7 @@ impl ConnectedVoter {
         }
     }
 
-    /// Subscribes on a connection, and notes which channels the server refused.
+    /// Subscribes on a connection, and records which channels the server refused.
     async fn subscribe(&self, connection: &Arc<VoterConnection>, channels: &[String]) {
         for together in channels.chunks(MAX_BATCH_SIZE) {
             if self.is_current(connection) {

@@ -74,8 +74,8 @@ impl Admin<'_> {
         let fields = self.read_record_fields().await?;
         let is_complete = old.is_some() && fields.is_some();
         let fields = fields.unwrap_or_default();
-        let noted = format_1::candidate_elections_in_hash(&fields);
-        let elections: BTreeSet<&str> = noted
+        let in_hash = format_1::candidate_elections_in_hash(&fields);
+        let elections: BTreeSet<&str> = in_hash
             .chain(old.into_iter().flatten().map(String::as_str))
             .chain([self.scope.election()])
             .collect();

@@ -123,8 +123,8 @@ impl Scope {
     /// The Redis key under which voters store the notes (auxiliary texts) of one kind. `kind` is a lowercase
     /// word.
     #[must_use]
-    pub fn notes(&self, info: NotesScope, kind: &str) -> NotesKey {
-        NotesKey::new(match info {
+    pub fn notes(&self, scope: NotesScope, kind: &str) -> NotesKey {
+        NotesKey::new(match scope {
             NotesScope::Election => format!("{}:notes:{kind}", self.election_key_prefix()),
             NotesScope::Prefix => format!("{}:notes:{kind}", self.memory_key()),
         })
@@ -159,12 +159,12 @@ impl<'a> NotesRequest<'a> {
     fn new(
         writes: &[(&'a NotesKey, &[Note])],
         max_notes_per_key: usize,
-        longest: usize,
+        max_bytes: usize,
     ) -> Result<Self, VoterError> {
         let exceeds_limits =
-            |note: &Note| note.text.len().max(note.name.len()) > longest || note.left > MAX_NOTE_TTL;
+            |note: &Note| note.text.len().max(note.name.len()) > max_bytes || note.left > MAX_NOTE_TTL;
         if writes.iter().any(|(_, notes)| notes.iter().any(exceeds_limits)) {
-            let limits = format!("a note has at most {longest} bytes and lasts for at most a year");
+            let limits = format!("a note has at most {max_bytes} bytes and lasts for at most a year");
             return Err(VoterError::with(VoterErrorKind::Other, limits));
         }
         let keys: Vec<_> = writes.iter().map(|(key, _)| key.name.as_str()).collect();

@@ -51,16 +51,16 @@ pub struct Ticket {
     scope: Scope,
     /// The ticket's ID: 16 hexadecimal digits that identify the process, one for the steps of its grace
     /// period, and 7 that identify the ticket within the process.
-    text: String,
+    id: String,
     notifiers: Arc<TurnNotifiers>,
 }
 
 impl Ticket {
     pub(crate) fn new(link: &Link, scope: &Scope, process: u64, number: u32, round_trip: Duration) -> Self {
         let grace_steps = ((round_trip * ROUND_TRIPS_PER_TURN).as_millis() / GRACE_STEP.as_millis()).min(0xf);
-        let text = format!("{process:016x}{grace_steps:x}{:07x}", number & 0xfff_ffff);
-        let notifiers = link.root.tickets.add(text.clone());
-        Self { link: link.clone(), scope: scope.clone(), text, notifiers }
+        let id = format!("{process:016x}{grace_steps:x}{:07x}", number & 0xfff_ffff);
+        let notifiers = link.root.tickets.add(id.clone());
+        Self { link: link.clone(), scope: scope.clone(), id, notifiers }
     }
 
     /// Runs a queue operation, and returns the ticket's position. Returns `None` if a
@@ -71,10 +71,10 @@ impl Ticket {
     /// Fails if the voter does not respond, or refuses the request.
     pub async fn visit(
         &self,
-        visit: QueueOperation,
+        operation: QueueOperation,
         timeout: Duration,
     ) -> Result<Option<QueuePosition>, VoterError> {
-        let action = match visit {
+        let action = match operation {
             QueueOperation::Peek => "look",
             QueueOperation::Wait => "wait",
             QueueOperation::WaitForHolder => "held",
@@ -86,9 +86,9 @@ impl Ticket {
         let queue = [self.scope.election_key_prefix(), ":queue"].concat();
         let visiting = async {
             let connection = self.link.connection(timeout).await?;
-            connection.subscribe_once([&channels, &self.text[..16]].concat()).await?;
+            connection.subscribe_once([&channels, &self.id[..16]].concat()).await?;
             let keys = [&queue, self.scope.lease_key(), self.scope.memory_key()];
-            commands::visit_queue(&connection, &keys, &[action, &self.text, &channels]).await
+            commands::visit_queue(&connection, &keys, &[action, &self.id, &channels]).await
         };
 
         let timed_out = |_| VoterError::new(VoterErrorKind::Timeout);
@@ -110,6 +110,6 @@ impl Ticket {
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        self.link.root.tickets.remove(&self.text);
+        self.link.root.tickets.remove(&self.id);
     }
 }

@@ -27,12 +27,11 @@ pub(super) struct KeyNames<'a> {
 }
 
 impl Keys {
-    pub(super) fn new(lists: Arc<VoterLists>, concatenated_names: KeyNames<'_>) -> Self {
-        let KeyNames { election, memory, group, record, lease, notification } = concatenated_names;
-        let concatenated_names = [election, memory, group, record, lease, notification];
-        let name_offsets =
-            std::array::from_fn(|before| concatenated_names[..before].iter().map(|text| text.len()).sum());
-        Self { lists, concatenated_names: concatenated_names.concat(), name_offsets }
+    pub(super) fn new(lists: Arc<VoterLists>, names: KeyNames<'_>) -> Self {
+        let KeyNames { election, memory, group, record, lease, notification } = names;
+        let names = [election, memory, group, record, lease, notification];
+        let name_offsets = std::array::from_fn(|before| names[..before].iter().map(|text| text.len()).sum());
+        Self { lists, concatenated_names: names.concat(), name_offsets }
     }
 
     pub(crate) fn election(&self) -> &str {

@@ -106,7 +106,7 @@ impl Queue {
         queue.push_back(request);
     }
 
-    /// Notes a release, so that a grant that it overtakes is not repeated.
+    /// Records a release, so that a grant that it overtakes is not repeated.
     pub(super) fn record_release(&mut self, ballot: Ballot) {
         let [latest, earlier] = &mut self.released_ballots;
         if latest.len() == MAX_RELEASED_BALLOTS {

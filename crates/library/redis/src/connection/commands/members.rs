@@ -80,13 +80,9 @@ pub(crate) async fn ask_sentinel(
     connection: &VoterConnection,
     name: &str,
 ) -> Result<Option<SentinelResponse>, VoterError> {
-    let send_request = async |words: &[&str]| connection.call(cmd("SENTINEL").arg(words)).await;
-    let (id, facts, address) = join3(
-        send_request(&["MYID"]),
-        send_request(&["MASTER", name]),
-        send_request(&["GET-MASTER-ADDR-BY-NAME", name]),
-    )
-    .await;
+    let ask = async |words: &[&str]| connection.call(cmd("SENTINEL").arg(words)).await;
+    let (id, facts, address) =
+        join3(ask(&["MYID"]), ask(&["MASTER", name]), ask(&["GET-MASTER-ADDR-BY-NAME", name])).await;
 
     let Value::Array(address) = address? else { return Ok(None) };
     let id = id?;

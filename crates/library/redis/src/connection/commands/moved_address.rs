@@ -36,8 +36,8 @@ pub(crate) async fn suspend_turns(connection: &VoterConnection, scope: &Scope, t
         .await;
 }
 
-/// Notes for `quorate check` why this process's checks fail. Errors are ignored.
-pub(crate) async fn note_failing_checks(
+/// Records for `quorate check` why this process's checks fail. Errors are ignored.
+pub(crate) async fn record_failing_checks(
     connection: &VoterConnection,
     scope: &Scope,
     kind: VoterErrorKind,
@@ -53,8 +53,8 @@ pub(crate) async fn failing_checks(connection: &VoterConnection, scope: &Scope) 
     VoterErrorKind::ALL.iter().copied().find(|kind| kind.word() == word)
 }
 
-/// Notes a reservation under [`Scope::reservations_key`]. Errors are ignored, because no holder relies on the note.
-pub(crate) async fn note_reservation(connection: &VoterConnection, scope: &Scope, ttl: Duration) {
+/// Records a reservation under [`Scope::reservations_key`]. Errors are ignored, because no holder relies on the entry.
+pub(crate) async fn record_reservation(connection: &VoterConnection, scope: &Scope, ttl: Duration) {
     let key = connection.primary_info.key(&scope.reservations_key()).into_owned();
     let _ = join(
         connection.send(cmd("HSET").arg(&key).arg(whole_ms(ttl)).arg(scope.election())),

@@ -83,7 +83,7 @@ impl<'a> WitnessQuery<'a> {
     }
 
     fn verdict(&self) -> Option<Primary<String>> {
-        match &mut *lock(&self.members.rule) {
+        match &mut *lock(&self.members.source) {
             WitnessSource::Configured(witnesses) => {
                 // Ignore a node that no other responding node knows. It may belong to another cluster, whose
                 // configuration epochs are unrelated.
@@ -107,7 +107,7 @@ impl<'a> WitnessQuery<'a> {
     }
 
     fn query_discovered(&mut self, timeout: Duration) {
-        let WitnessSource::Discovered(discovered) = &*lock(&self.members.rule) else { return };
+        let WitnessSource::Discovered(discovered) = &*lock(&self.members.source) else { return };
         for (id, peer) in discovered.peers() {
             if self.queried_ids.insert(id.clone()) {
                 self.queries.push(self.members.send_request(peer, Some(id), timeout));

@@ -8,7 +8,7 @@ use quorate_proto::moved_address::{Check, CheckFailure, Finding, is_other_primar
 use quorate_proto::{Operation, TrustServers, VoterResponse};
 
 use super::TaskContext;
-use crate::connection::commands::moved_address::{note_failing_checks, suspend_turns, take_turn};
+use crate::connection::commands::moved_address::{record_failing_checks, suspend_turns, take_turn};
 use crate::connection::{VoterConnection, marker};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::link::connector::Connector;
@@ -88,7 +88,7 @@ impl RunningCheck {
         // Grants may be waiting for the end of this check.
         let (old, scope) = (Arc::clone(old), scope.clone());
         task::spawn(tokio::time::timeout(old.command_timeout, async move {
-            note_failing_checks(&old, &scope, error.kind, lifetime).await;
+            record_failing_checks(&old, &scope, error.kind, lifetime).await;
         }));
     }
 

@@ -51,7 +51,7 @@ async fn reserve(
     let text = moved_address::reserve(reservation.connection(), scope, *list, arguments).await.ok()?;
     Some(match text.split('\t').collect::<Vec<_>>()[..] {
         ["reserved", ready, waiters] => {
-            moved_address::note_reservation(reservation.connection(), scope, ttl).await;
+            moved_address::record_reservation(reservation.connection(), scope, ttl).await;
             ReservationResponse::Reserved { ready: ready.parse().ok(), has_waiters: waiters == "1" }
         }
         ["taken"] => ReservationResponse::Taken,
