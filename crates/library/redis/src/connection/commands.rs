@@ -137,17 +137,8 @@ pub(crate) async fn scan_hash(
     hash: &str,
     cursor: &str,
 ) -> Result<(String, Vec<String>), VoterError> {
-    parse_scan_page(
-        connection
-            .call(
-                cmd("HSCAN")
-                    .arg(&*connection.primary_info.key(hash))
-                    .arg(cursor)
-                    .arg("COUNT")
-                    .arg(SCAN_PAGE_SIZE),
-            )
-            .await?,
-    )
+    let hash = connection.primary_info.key(hash);
+    scan_page(connection, cmd("HSCAN").arg(&*hash).arg(cursor)).await
 }
 
 /// A page of the server's keys that match, and a cursor as with [`scan_hash`]. Needs the right to
@@ -157,11 +148,7 @@ pub(crate) async fn scan_keys(
     pattern: &str,
     cursor: &str,
 ) -> Result<(String, Vec<String>), VoterError> {
-    parse_scan_page(
-        connection
-            .call(cmd("SCAN").arg(cursor).arg("MATCH").arg(pattern).arg("COUNT").arg(SCAN_PAGE_SIZE))
-            .await?,
-    )
+    scan_page(connection, cmd("SCAN").arg(cursor).arg("MATCH").arg(pattern)).await
 }
 
 /// As [`scan_keys`], for the keys that begin with a key prefix, also in a cluster. `pattern` and the
@@ -202,7 +189,7 @@ pub(crate) async fn backlog_ttl(connection: &VoterConnection) -> Option<u64> {
     map_field(&settings, name)?.parse().ok()
 }
 
-/// The largest number of subscribers among these channels. Only this method needs the permission
+/// The largest number of subscribers among these channels. Only this function needs the permission
 /// `pubsub|numsub`.
 pub(crate) async fn listeners(connection: &VoterConnection, channels: &[String]) -> Result<u64, VoterError> {
     let counted = match connection.call(cmd("PUBSUB").arg("NUMSUB").arg(channels)).await? {
@@ -214,7 +201,11 @@ pub(crate) async fn listeners(connection: &VoterConnection, channels: &[String])
     counted.into_iter().filter_map(count).max().ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))
 }
 
-fn parse_scan_page(response: Value) -> Result<(String, Vec<String>), VoterError> {
+async fn scan_page(
+    connection: &VoterConnection,
+    scan: &mut Cmd,
+) -> Result<(String, Vec<String>), VoterError> {
+    let response = connection.call(scan.arg("COUNT").arg(SCAN_PAGE_SIZE)).await?;
     let parts = if let Value::Array(parts) = response { parts } else { Vec::new() };
     match <[Value; 2]>::try_from(parts) {
         Ok([cursor, Value::Array(page)]) => {

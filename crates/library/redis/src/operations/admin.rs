@@ -142,12 +142,7 @@ impl Admin<'_> {
     ///
     /// Fails if a request fails. Without permission for `HSCAN`, the error is [`VoterErrorKind::NoPerm`].
     pub async fn records(self) -> Result<Vec<(String, SurveyedRecord)>, VoterError> {
-        let memory = self.scope.memory_key();
-        let fields = self
-            .collect_scan_pages(async |connection, cursor| {
-                commands::scan_hash(connection, memory, cursor).await
-            })
-            .await?;
+        let fields = self.read_hash(self.scope.memory_key()).await?;
         let record = |[field, text]: &[String; 2]| {
             Some((field.strip_prefix('=')?.to_owned(), SurveyedRecord::from_field(text)))
         };
@@ -186,11 +181,7 @@ impl Admin<'_> {
     ///
     /// Fails if the voter does not respond. A user without the right to `HSCAN` finds only the given names.
     pub async fn reserved_names(self, known: &[&str]) -> Result<Vec<String>, VoterError> {
-        let key = self.scope.reservations_key();
-        let latest = self.collect_scan_pages(async |connection, cursor| {
-            commands::scan_hash(connection, &key, cursor).await
-        });
-        let latest = match latest.await {
+        let latest = match self.read_hash(&self.scope.reservations_key()).await {
             Err(error) if error.kind == VoterErrorKind::NoPerm => Vec::new(),
             other => other?,
         };
@@ -264,22 +255,14 @@ impl Admin<'_> {
     ///
     /// If the server does not respond, or refuses `INFO`.
     pub async fn has_replicas(self) -> Result<bool, VoterError> {
-        let info = self
-            .link
-            .with_connection(self.timeout, async |connection| {
-                commands::info(connection, &["replication"]).await
-            })
-            .await?;
+        let info = self.info("replication").await?;
         Ok(info.lines().any(|line| line.strip_prefix("connected_slaves:").is_some_and(|count| count != "0")))
     }
 
     /// The server's other databases that may use the key prefix. A non-empty database that cannot be read is
     /// included.
     async fn other_databases(self) -> Vec<u32> {
-        let info = self
-            .link
-            .with_connection(self.timeout, async |connection| commands::info(connection, &["keyspace"]).await)
-            .await;
+        let info = self.info("keyspace").await;
         let info = info.unwrap_or_default();
         let used = info.lines().filter_map(|line| line.strip_prefix("db")?.split_once(':')?.0.parse().ok());
 
@@ -360,19 +343,24 @@ impl Admin<'_> {
     /// Reads the election records from the hash with the voter's state, by field name; `None` if the user may
     /// not run `HSCAN`.
     async fn read_record_fields(self) -> Result<Option<BTreeMap<String, String>>, VoterError> {
-        let memory = self.scope.memory_key();
-        let fields = match self
-            .collect_scan_pages(async |connection, cursor| {
-                commands::scan_hash(connection, memory, cursor).await
-            })
-            .await
-        {
+        let fields = match self.read_hash(self.scope.memory_key()).await {
             Err(error) if error.kind == VoterErrorKind::NoPerm => return Ok(None),
             fields => fields?,
         };
         let pairs = fields.as_chunks().0.iter();
         let is_record = |[field, _]: &&[String; 2]| field.starts_with('=') || field.starts_with(":rest:");
         Ok(Some(pairs.filter(is_record).cloned().map(<(String, String)>::from).collect()))
+    }
+
+    async fn info(self, section: &str) -> Result<String, VoterError> {
+        let ask = async |connection: &VoterConnection| commands::info(connection, &[section]).await;
+        self.link.with_connection(self.timeout, ask).await
+    }
+
+    /// Reads a whole hash, as alternating fields and values.
+    async fn read_hash(self, key: &str) -> Result<Vec<String>, VoterError> {
+        self.collect_scan_pages(async |connection, cursor| commands::scan_hash(connection, key, cursor).await)
+            .await
     }
 
     /// Collects all pages of a cursor-based scan. The timeout applies to each page.
