@@ -122,11 +122,11 @@ async fn system_roots() -> Result<Arc<RootCertStore>, VoterError> {
 /// Returns the system's authorities from the cache, or reads them, which blocks. If the caller times out, the
 /// result is still cached for the next caller.
 fn cached_or_read_system_roots(
-    kept: &ArcSwapOption<CachedRoots>,
-    longest: Duration,
+    cache: &ArcSwapOption<CachedRoots>,
+    max_age: Duration,
 ) -> Result<Arc<RootCertStore>, VoterError> {
     let now = clock::now().at;
-    if let Some(known) = kept.load().as_ref().filter(|known| now.leader_elapsed(known.since) < longest) {
+    if let Some(known) = cache.load().as_ref().filter(|known| now.leader_elapsed(known.since) < max_age) {
         return Ok(Arc::clone(&known.roots));
     }
     let mut roots = RootCertStore::empty();
@@ -137,7 +137,7 @@ fn cached_or_read_system_roots(
         ));
     }
     let roots = Arc::new(roots);
-    kept.store(Some(Arc::new(CachedRoots { roots: Arc::clone(&roots), since: now })));
+    cache.store(Some(Arc::new(CachedRoots { roots: Arc::clone(&roots), since: now })));
     Ok(roots)
 }
 
@@ -162,8 +162,8 @@ mod tests {
 
     #[test]
     fn system_root_certificates_are_cached() {
-        let kept = ArcSwapOption::const_empty();
-        let read = |longest| cached_or_read_system_roots(&kept, longest);
+        let cache = ArcSwapOption::const_empty();
+        let read = |max_age| cached_or_read_system_roots(&cache, max_age);
         let (Ok(first), Ok(second)) = (read(SYSTEM_ROOTS_TTL), read(SYSTEM_ROOTS_TTL)) else {
             // Only a machine that has none cannot show it.
             assert!(rustls_native_certs::load_native_certs().certs.is_empty());
