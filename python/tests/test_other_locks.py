@@ -22,8 +22,7 @@ from redis.backoff import NoBackoff
 from redis.exceptions import LockError, LockNotOwnedError
 from redis.retry import Retry
 
-# The last section is about the old programs, and compares no packages.
-PAGE = (ROOT / "docs/libraries/migrating.md").read_text().split("\n## Share a lock with Redlock clients\n")[0]
+PAGE = (ROOT / "docs/libraries/migrating.md").read_text()
 
 
 def programs() -> list[str]:
