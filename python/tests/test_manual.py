@@ -17,6 +17,8 @@ import pytest
 import quorate
 from conftest import ROOT, WAIT_TIMEOUT, Program, Servers, eventually, free_port
 
+RECIPES = "docs/libraries/python-recipes.md"
+
 #: What the guide's recipes leave to the reader.
 PRELUDE = """
 import signal
@@ -69,31 +71,43 @@ def matches_sample_output(page: str, name: str, printed: str) -> bool:
     return re.fullmatch(pattern, printed.strip(), re.DOTALL) is not None
 
 
-def test_first_lock_example_output_matches_manual(run: Callable[[str], Program]) -> None:
-    code = example("Try a lock")
-    assert matches_sample_output("libraries/python.md", "paying", run(code).read_line())
-    status, refusal = run(code).wait_for_exit()
-    assert status == 0, refusal
-    refusal = refusal.replace(socket.gethostname(), "host-1", 1)
-    assert matches_sample_output("libraries/python.md", "taken", refusal), refusal
-
-
 def test_election_example_releases_on_signals(run: Callable[[str], Program], fresh: Servers) -> None:
     code = example("Elect a leader")
     first = run(code)
     line = first.read_line()
-    assert matches_sample_output("libraries/python.md", "leading", line)
+    assert matches_sample_output("libraries/python.md", "leading", f"{line}\n{first.read_line()}")
     second = run(code)
     first.send_signal(signal.SIGINT)
     assert first.wait_for_exit()[0] == 0
     assert int(second.read_line().split()[-1]) > int(line.split()[-1])
     second.terminate()
     assert second.wait_for_exit()[0] == 0
-    assert not fresh[0].client.exists("quorate:{scheduler}:lease")
+    assert not fresh[0].client.exists("quorate:{outbox}:lease")
+
+
+def worker_with_heartbeat() -> str:
+    return example("Elect a leader").split("election = ")[0] + example("Work that may hang")
+
+
+def test_standby_replaces_killed_worker(run: Callable[[str], Program]) -> None:
+    first = run(worker_with_heartbeat())
+    term = int(first.read_line().split()[-1])
+    second = run(worker_with_heartbeat())
+    first.kill()
+    assert int(second.read_line().split()[-1]) > term
+
+
+def test_hung_worker_hands_over_and_exits(run: Callable[[str], Program]) -> None:
+    hung = run(worker_with_heartbeat().replace("time.sleep(2)", "time.sleep(3600)"))
+    line = hung.read_line()
+    assert int(run(worker_with_heartbeat()).read_line().split()[-1]) > int(line.split()[-1])
+    assert hung.poll() is None, "the heartbeat's timeout must come before the exit"
+    status, output = hung.wait_for_exit()
+    assert status == 1 and matches_sample_output("libraries/python.md", "hang", f"{line}\n{output}"), output
 
 
 def test_run_once_example_succeeds_on_skipping_hosts(run: Callable[[str], Program]) -> None:
-    code = PRELUDE + example("Run a job once")
+    code = PRELUDE + example("Run a job once", RECIPES)
     hosts = [run(code), run(code)]
     by_output = {host.read_line(): host for host in hosts}
     skipped = f"skipped: the job runs on {socket.gethostname()}"
@@ -106,16 +120,13 @@ def test_run_once_example_succeeds_on_skipping_hosts(run: Callable[[str], Progra
 def test_run_once_example_fails_without_redis(run: Callable[[str], Program], fresh: Servers) -> None:
     # A suspended server keeps its port, which another test could otherwise take.
     fresh[0].process.send_signal(signal.SIGSTOP)
-    status, output = run(PRELUDE + example("Run a job once")).wait_for_exit()
+    status, output = run(PRELUDE + example("Run a job once", RECIPES)).wait_for_exit()
     assert status == 1 and "VotersMissingError" in output, output
 
 
 def test_asyncio_example_runs_on_fresh_server(run: Callable[[str], Program]) -> None:
     work = """
 import asyncio
-
-async def charge(invoice, token):
-    print("charged")
 
 async def consume(term):
     print("consumed")
@@ -124,7 +135,7 @@ async def consume(term):
 asyncio.run(main())
 """
     program = run(PRELUDE + example("asyncio") + work)
-    assert [program.read_line(), program.read_line()] == ["charged", "consumed"]
+    assert program.read_line() == "consumed"
 
 
 def test_set_example_reads_every_shard(run: Callable[[str], Program]) -> None:
@@ -135,7 +146,7 @@ def read_batch(name, term):
     os.write(1, f"{name}\\n".encode())
     time.sleep(60)
 """
-    program = run(PRELUDE + work + example("Many elections"))
+    program = run(PRELUDE + work + example("Many elections", RECIPES))
     assert {program.read_line() for _ in range(16)} == {f"orders-{number}" for number in range(16)}
 
 
@@ -178,7 +189,7 @@ def test_fenced_worker_example_raises_fence_and_counts(start_command: Callable[.
     page, counter = (ROOT / "docs/libraries/fencing.md").read_text(), tmp_path / "counter"
     # The guide's previous step has written 7 in term 11.
     counter.write_text("11 7\n")
-    [command] = re.findall(r"^quorate exec .*", page, re.MULTILINE)
+    [command] = re.findall(r"^quorate exec .*", page.replace("\\\n", ""), re.MULTILINE)
     start_command(command, ROOT, FILE=str(counter))
     eventually("the worker counts", lambda: int(counter.read_text().split()[1]) > 7)
     assert int(counter.read_text().split()[0]) > 11

@@ -10,7 +10,7 @@ from socket import create_server
 
 import pytest
 from conftest import ROOT, Program, Servers, eventually, free_port
-from test_manual import example
+from test_manual import RECIPES, example
 
 #: An action that the test ends, by the file `go`.
 PRELUDE = """
@@ -30,8 +30,6 @@ async def act_async(*_arguments):
         await asyncio.sleep(0.02)
     os.write(1, b"finished\\n")
 
-async def charge(*_arguments, **_named): ...
-
 read_batch = send_batch = send_reports = act
 consume = act_async
 """
@@ -50,7 +48,10 @@ def recipe(file: str, *replacements: tuple[str, str]) -> str:
 
 #: Each example with `act` as its action, and the name that it campaigns for.
 EXAMPLES: dict[str, tuple[Callable[[], str], str]] = {
-    "elect a leader": (lambda: replaced(example("Elect a leader"), ("print(", "act(")), "scheduler"),
+    "elect a leader": (
+        lambda: replaced(example("Elect a leader"), ("send_batch(leadership", "act(leadership")),
+        "outbox",
+    ),
     "readme": (
         lambda: replaced(
             example("Quorate for Python", "python/README.md"), ('print("leading', 'act("'), ('print("paying', '("')
@@ -58,7 +59,7 @@ EXAMPLES: dict[str, tuple[Callable[[], str], str]] = {
         "scheduler",
     ),
     "asyncio": (lambda: example("asyncio") + "asyncio.run(main())", "consumer"),
-    "set": (lambda: replaced(example("Many elections"), ("range(16)", "range(1)")), "orders-0"),
+    "set": (lambda: replaced(example("Many elections", RECIPES), ("range(16)", "range(1)")), "orders-0"),
     "heartbeats": (lambda: example("Work that may hang"), "outbox"),
     "apscheduler": (lambda: recipe("scheduled_reports.py", ("print(", "act(")), "reports"),
     "consumer": (lambda: recipe("order_consumer.py", ("await handle(", "await act_async(")), "order-consumer"),
@@ -133,7 +134,7 @@ django.setup()
 def job_example(which: str) -> str:
     if which == "django":
         return django_command() + 'Command().run_from_argv(["manage.py", "send_invoices"])'
-    code = replaced(example("Run a job once"), ("hold_at_least=30", "hold_at_least=1"))
+    code = replaced(example("Run a job once", RECIPES), ("hold_at_least=30", "hold_at_least=1"))
     return code + "\nassert signal.getsignal(signal.SIGTERM) == signal.SIG_DFL"
 
 

@@ -1,7 +1,7 @@
 """Distributed locks and leader election over Redis, with advance notice before a lease expires.
 
-Start with `Voters`, which creates locks and elections. For guides, see docs/libraries/python.md and
-docs/libraries/migrating.md in the repository.
+Start with `Voters`, which creates locks and elections. For guides, see docs/libraries/python.md (a worker),
+docs/libraries/web-locks.md (locks) and docs/libraries/migrating.md in the repository.
 
 >>> import quorate
 >>> voters = quorate.Voters(url)                      # such as redis://localhost:6379
