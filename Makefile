@@ -214,7 +214,7 @@ UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)
 test-python: PROFILE = dev
 test-python: WHEELS = target/python
 test-python: ## the Python package: types, style, tests with real servers and packages (FULL=yes: also its installation from source)
-	@scripts/tools.sh cpython rust redis neighbours python maturin
+	@scripts/tools.sh cpython rust redis neighbours resources python maturin
 	@$(MAKE) --no-print-directory wheel PROFILE='$(PROFILE)' WHEELS='$(WHEELS)'
 	$(BUILD)
 	@scripts/dependencies.sh put

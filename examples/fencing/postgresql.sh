@@ -14,7 +14,8 @@ SQL
     ) ;;
 write)
     answer=$(ask "$2" <<'SQL'
-UPDATE counter SET fence = :term, value = :value WHERE id = 'orders' AND fence <= :term RETURNING value;
+UPDATE counter SET fence = :term, value = :value
+    WHERE id = 'orders' AND fence <= :term RETURNING value;
 SQL
     ) ;;
 read) answer=$(ask <<'SQL'
