@@ -144,6 +144,28 @@ fn agent_unit_serves_other_users_and_leaves_default_port_to_service() {
 
 #[test]
 #[ignore = "tier 3"]
+fn history_after_crash_matches_systemd_guide() {
+    on_isolated_host(|| {
+        let machine = set_up();
+        let leader = start_leader(&machine);
+        let mut standby = machine.start(&mut machine.shell_on_host_2("exec quorate exec -- orders-worker"));
+        standby.wait_until("host-2 sees the leader", |log| log.contains("leader changed"));
+        // The standby dates the crash by the last renewal that it has seen.
+        std::thread::sleep(std::time::Duration::from_secs(3));
+        leader.crash();
+        poll_and_compare(&machine, &DocumentedOutput::on("hosts/systemd.md", "crash"));
+    });
+}
+
+/// Other tests run the originals.
+#[test]
+fn host_guides_repeat_tested_settings() {
+    assert_eq!(blocks("hosts/cron.md", "conf"), blocks("hosts/systemd.md", "conf"));
+    assert_eq!(blocks("hosts/systemd.md", "yaml")[1], blocks("operate/monitoring.md", "yaml")[0]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn shard_distribution_matches_guide() {
     on_isolated_host(|| {
         let machine = set_up();

@@ -159,6 +159,13 @@ impl RunningCommand {
         });
     }
 
+    /// Kills `quorate exec` together with its elector, so that neither releases the lease.
+    pub fn crash(self) {
+        let pid = self.process.pid();
+        let line = format!("kill -KILL $(cat /proc/{pid}/task/*/children) {pid}");
+        stdout_of(Command::new("sh").arg("-c").arg(line));
+    }
+
     /// Ends it by SIGTERM, and returns its output.
     pub fn stop(mut self) -> String {
         if self.has_succeeded().is_none() {
