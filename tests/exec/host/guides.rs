@@ -182,10 +182,10 @@ const ONE_VOTER: &str =
 const APPLICATION_KEYS: [&str; 7] =
     ["shop:cart:1", "", "q", "queue:mail", "quorate", "quorate2:memory", "Quorate:memory"];
 
-/// Runs the blocks of the guide to Redis that have these words, as the server's administrator.
+/// Runs the blocks of the operators' guides that have these words, as the server's administrator.
 fn run_admin_blocks(machine: &Machine, words: &str) {
-    let script: String =
-        blocks("operate/redis.md", "sh").into_iter().filter(|block| block.contains(words)).collect();
+    let all = ["operate/day-two.md", "operate/redis.md"].into_iter().flat_map(|page| blocks(page, "sh"));
+    let script: String = all.filter(|block| block.contains(words)).collect();
     let responses = stdout_of(machine.shell(&script).env("REDISCLI_AUTH", "SECRET"));
     assert!(
         !responses.is_empty() && responses.lines().all(|line| ["OK", "0", "1"].contains(&line)),
@@ -213,7 +213,7 @@ fn short_way_leads_from_one_voter_to_three() {
             combined_output(&machine, "quorate status --config /etc/quorate/new.yaml --election billing");
         assert!(advice.contains("run `quorate reset` with the old list"), "{advice}");
         let reset =
-            blocks("operate/redis.md", "sh").into_iter().find(|block| block.contains("quorate reset"));
+            blocks("operate/day-two.md", "sh").into_iter().find(|block| block.contains("quorate reset"));
         stdout_of(&mut machine.shell(&format!("{} {ONE_VOTER}", reset.unwrap().trim_end())));
         fs::rename("/etc/quorate/new.yaml", "/etc/quorate/quorate.yaml").unwrap();
         let mut worker = start_worker(&machine, "--election billing");
@@ -236,15 +236,15 @@ fn change_from_one_voter_to_three(machine: &Machine) -> (RunningCommand, redis::
     fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
     let leader = lead(ONE_VOTER);
 
-    fs::write("/etc/quorate/password-a", "NEW\n").unwrap();
-    fs::write("/etc/quorate/password-bc", "SECRET\n").unwrap();
+    // `change_password` expects this one as the old password.
+    fs::write("/etc/quorate/user-password", "SECRET\n").unwrap();
     run_admin_blocks(machine, "SETUSER quorate on");
-    let both_lists = &blocks("operate/redis.md", "yaml")[0];
+    let both_lists = &blocks("operate/day-two.md", "yaml")[0];
     machine.configure(both_lists);
     leader.stop();
 
     let leader = lead("--election billing");
-    run_and_compare(machine, &DocumentedOutput::on("operate/redis.md", "change"));
+    run_and_compare(machine, &DocumentedOutput::on("operate/day-two.md", "change"));
     run_admin_blocks(machine, "SETUSER default resetkeys");
     machine.configure(both_lists.split_once('\n').unwrap().1);
     assert_eq!(leader.stop().matches("command started").count(), 1);
@@ -298,15 +298,18 @@ fn guide_locks_out_stale_candidate_across_voter_restart() {
     });
 }
 
-/// Follows the guide to a new password while `leader` works. `adapt` makes the changes that the guide asks for.
+/// Follows the guide to a new password for `user` while `leader` works. `adapt` makes the changes that the guide
+/// asks for.
 fn change_password(
     machine: &Machine,
     leader: RunningCommand,
+    user: &str,
     steps: &[&str],
     adapt: impl Fn(String) -> String,
 ) {
     for words in steps {
-        let block = blocks("operate/redis.md", "sh").into_iter().find(|block| block.contains(words)).unwrap();
+        let block =
+            blocks("operate/day-two.md", "sh").into_iter().find(|block| block.contains(words)).unwrap();
         let script = format!("echo NEW | {{\n{}\n}}", adapt(block));
         let responses = stdout_of(machine.shell(&script).env("REDISCLI_AUTH", "SECRET"));
         assert!(responses.lines().all(|line| line == "OK"), "{responses}");
@@ -315,10 +318,13 @@ fn change_password(
             combined_output(machine, "quorate status --election billing").contains("3 of 3 can vote")
         });
     }
-    assert!(combined_output(machine, "REDISCLI_AUTH=SECRET redis-cli -h redis-c PING").contains("WRONGPASS"));
-    stdout_of(&mut machine.shell("REDISCLI_AUTH=NEW redis-cli -e -h redis-c CLIENT KILL TYPE normal"));
+    let with_old_password = format!("REDISCLI_AUTH=SECRET redis-cli -h redis-c --user {user} PING");
+    assert!(combined_output(machine, &with_old_password).contains("WRONGPASS"));
+    let admin_password = if user == "default" { "NEW" } else { "SECRET" };
+    let as_admin = format!("REDISCLI_AUTH={admin_password} redis-cli -e -h redis-c");
+    stdout_of(&mut machine.shell(&format!("{as_admin} CLIENT KILL TYPE normal")));
     eventually("the leader has logged in again", || {
-        combined_output(machine, "REDISCLI_AUTH=NEW redis-cli -h redis-c CLIENT LIST").contains("cmd=evalsha")
+        combined_output(machine, &format!("{as_admin} CLIENT LIST")).contains("cmd=evalsha")
     });
     assert_eq!(leader.stop().matches("command started").count(), 1);
 }
@@ -338,7 +344,13 @@ fn password_changes_while_leader_works() {
             }
             let mut leader = start_worker(&machine, "--election billing");
             leader.wait_until("the worker runs", |log| log.contains("command started"));
-            change_password(&machine, leader, &PASSWORD_STEPS[has_previous_file.into()..], |block| block);
+            change_password(
+                &machine,
+                leader,
+                "default",
+                &PASSWORD_STEPS[has_previous_file.into()..],
+                |block| block,
+            );
         });
     }
 }
@@ -349,8 +361,12 @@ fn password_changes_after_change_to_three_voters() {
     on_isolated_host(|| {
         let machine = set_up();
         let (leader, _) = change_from_one_voter_to_three(&machine);
-        let for_b_and_c = |block: String| block.replace("password", "password-bc").replace("redis-a ", "");
-        change_password(&machine, leader, &PASSWORD_STEPS[1..], for_b_and_c);
+        let for_own_user = |block: String| {
+            block
+                .replace("password", "user-password")
+                .replace("CONFIG SET requirepass NEW", "ACL SETUSER quorate resetpass >NEW")
+        };
+        change_password(&machine, leader, "quorate", &PASSWORD_STEPS[1..], for_own_user);
     });
 }
 
