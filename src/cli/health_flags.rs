@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_supervisor::gate::health::{
+use quorate_supervisor::command::health::{
     EarlyCheckMode, HealthCheck, HealthPort, HealthRequest, HealthTarget, Probe,
 };
 

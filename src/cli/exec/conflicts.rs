@@ -1,7 +1,7 @@
 //! Refuses options of `exec` that contradict each other or the configuration.
 
 use quorate_config::Config;
-use quorate_supervisor::gate::runner::{OnExit, RunRules};
+use quorate_supervisor::command::runner::{OnExit, RunRules};
 
 use super::ExecArguments;
 

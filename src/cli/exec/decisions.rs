@@ -10,7 +10,7 @@ use clap::{Args, Command, FromArgMatches};
 use fastrand::Rng;
 use quorate_agent::exec::ExecPlan;
 use quorate_config::Environment;
-use quorate_supervisor::gate::runner::RunKind;
+use quorate_supervisor::command::runner::RunKind;
 
 use super::{ExecArguments, plan};
 use crate::cli::settings_owner::{self, SettingsOwner};

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use clap::Args;
-use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook, Lifecycle};
+use quorate_supervisor::command::lifecycle::{ContainerProbe, Hook, Lifecycle};
 
 #[derive(Debug, Args)]
 #[command(

@@ -18,8 +18,8 @@ use quorate_config::{Config, Readiness, once};
 use quorate_proto::LeasePolicy;
 use quorate_steering::churn::revision_in_pod_name;
 use quorate_steering::{InCluster, Revision, TrialTimeout, WorkPolicy};
-use quorate_supervisor::gate::health::HealthCheck;
-use quorate_supervisor::gate::runner::{Acquire, OnConflict, OnExit, OnLost, RunKind, RunRules};
+use quorate_supervisor::command::health::HealthCheck;
+use quorate_supervisor::command::runner::{Acquire, OnConflict, OnExit, OnLost, RunKind, RunRules};
 use quorate_supervisor::isolation::PidNamespace;
 
 use super::{

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use quorate_supervisor::gate::runner::RoleHooks;
+use quorate_supervisor::command::runner::RoleHooks;
 
 use crate::cli::flags::parse_positive_duration;
 

@@ -8,7 +8,7 @@ use quorate_config::keys::{self, CONFIG_FILE_VARIABLE, ELECTION, FORMER_VOTERS};
 use quorate_config::{Environment, Flags, NameRequirement, load_with};
 use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters};
 use quorate_redis::has_password_option;
-use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook};
+use quorate_supervisor::command::lifecycle::{ContainerProbe, Hook};
 use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::InjectArguments;

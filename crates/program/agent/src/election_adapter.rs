@@ -15,9 +15,9 @@ use quorate_runtime::{
     StopDecision, WorkEnd, WorkEvent, WorkHandle, WorkState,
 };
 use quorate_steering::{Directory, Node};
-use quorate_supervisor::gate::runner::{Acquire, CommandPlan, NotElectedReason, Report};
-use quorate_supervisor::gate::worker_health::WorkerElections;
-use quorate_supervisor::gate::{Election, Leadership, LeaseName};
+use quorate_supervisor::command::runner::{Acquire, CommandPlan, NotElectedReason, Report};
+use quorate_supervisor::command::worker_health::WorkerElections;
+use quorate_supervisor::command::{Election, Leadership, LeaseName};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 

@@ -21,9 +21,9 @@ use std::time::Duration;
 use anyhow::Context;
 use nix::sys::signal::Signal;
 use quorate_config::LoadedConfig;
+use quorate_supervisor::command::health::HealthCheck;
+use quorate_supervisor::command::runner::{ExecOutcome, FORWARDED_SIGNALS, StopCause};
 use quorate_supervisor::crash_loop::CrashLoop;
-use quorate_supervisor::gate::health::HealthCheck;
-use quorate_supervisor::gate::runner::{ExecOutcome, FORWARDED_SIGNALS, StopCause};
 use quorate_supervisor::guardian::StopSignals;
 use quorate_supervisor::{executable, isolation, processes, protections};
 

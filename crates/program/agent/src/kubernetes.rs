@@ -29,7 +29,9 @@ use futures_util::future::OptionFuture;
 use quorate_config::{Config, PodInfo};
 use quorate_runtime::{DeadlineTimer, ElectionHandle, MetricsSink};
 use quorate_steering::Directory;
-use quorate_supervisor::gate::{COMMAND_QUEUE_CAPACITY, Gate, GateKind, thread, threaded_gate};
+use quorate_supervisor::activity::{
+    Activity, ActivityKind, TRANSITION_QUEUE_CAPACITY, thread, threaded_activity,
+};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::LocalSet;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -50,9 +52,9 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(900);
 /// The thread that writes to the Kubernetes API server. Dropping this value stops the thread.
 pub struct KubernetesThread {
     recorder: EventRecorder,
-    /// The gate that publishes and withdraws the leadership in all Kubernetes objects. `None` once the
+    /// The activity that publishes and withdraws the leadership in all Kubernetes objects. `None` once the
     /// election has taken it.
-    gate: Option<Box<dyn Gate>>,
+    activity: Option<Box<dyn Activity>>,
     shutdown_guard: DropGuard,
     /// Completes when the thread has ended, in whatever way.
     thread_exit: oneshot::Receiver<()>,
@@ -92,19 +94,20 @@ impl KubernetesThread {
             directory.all().pop().map(|entry| entry.handle.clone())
         };
         let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), publishers.events);
-        let (commands, received) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+        let (transitions, received) = mpsc::channel(TRANSITION_QUEUE_CAPACITY);
 
         // Limit the wait for the withdrawal. Safety does not depend on the Kubernetes objects, so they must
         // not hold up a handover.
         let close_timeout = Some((info.ttl / CLOSE_TIMEOUT_TTL_DIVISOR).min(MAX_CLOSE_TIMEOUT));
-        let send = move |command| drop(commands.try_send(command));
-        let gate = single.is_some().then(|| threaded_gate(GateKind::Kubernetes, send, close_timeout));
+        let send = move |transition| drop(transitions.try_send(transition));
+        let activity =
+            single.is_some().then(|| threaded_activity(ActivityKind::Kubernetes, send, close_timeout));
 
         let shutdown_guard = CancellationToken::new();
         let (has_ended, thread_exit) = oneshot::channel();
         let cluster = Self {
             recorder: recorder.clone(),
-            gate,
+            activity,
             shutdown_guard: shutdown_guard.clone().drop_guard(),
             thread_exit,
         };
@@ -159,10 +162,10 @@ impl KubernetesThread {
         self.recorder.observe(election, metrics_sink)
     }
 
-    /// Takes the gate that publishes a single election's leadership in Kubernetes. Returns `None` on later
-    /// calls, and for a set.
-    pub fn take_gate(&mut self) -> Option<Box<dyn Gate>> {
-        self.gate.take()
+    /// Takes the activity that publishes a single election's leadership in Kubernetes. Returns `None` on
+    /// later calls, and for a set.
+    pub fn take_activity(&mut self) -> Option<Box<dyn Activity>> {
+        self.activity.take()
     }
 
     /// Returns when the thread has ended by itself, which it never should. Cancel-safe.

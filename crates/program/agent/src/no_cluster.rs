@@ -12,7 +12,7 @@ use std::sync::Arc;
 use quorate_config::Config;
 use quorate_runtime::{ElectionHandle, MetricsSink};
 use quorate_steering::Directory;
-use quorate_supervisor::gate::Gate;
+use quorate_supervisor::activity::Activity;
 
 /// An uninhabited type: this build never connects to Kubernetes.
 pub(crate) enum KubernetesThread {}
@@ -26,7 +26,7 @@ impl KubernetesThread {
         match *self {}
     }
 
-    pub(crate) fn take_gate(&mut self) -> Option<Box<dyn Gate>> {
+    pub(crate) fn take_activity(&mut self) -> Option<Box<dyn Activity>> {
         match *self {}
     }
 

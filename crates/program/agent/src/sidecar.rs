@@ -8,11 +8,11 @@ use anyhow::Context;
 use futures_util::future::OptionFuture;
 use nix::sys::signal::Signal;
 use quorate_config::{Config, LoadedConfig, Watchdog};
+use quorate_supervisor::command::health::{HealthCheck, Probe};
+use quorate_supervisor::command::kill_timer;
+use quorate_supervisor::command::runner::ELECTION_PLACEHOLDER;
+use quorate_supervisor::command::worker_health::WorkerHealth;
 use quorate_supervisor::executable;
-use quorate_supervisor::gate::health::{HealthCheck, Probe};
-use quorate_supervisor::gate::kill_timer;
-use quorate_supervisor::gate::runner::ELECTION_PLACEHOLDER;
-use quorate_supervisor::gate::worker_health::WorkerHealth;
 use quorate_supervisor::guardian::{CommandSpec, StopSignals};
 
 use crate::election_adapter::{AllElections, LocalLeadership};
@@ -125,7 +125,7 @@ pub fn run(
             // There is no work to start or stop: a worker that checks leadership before each action stops by
             // itself when the leadership ends. The election waits for its last action.
             Ok(CampaignExtension {
-                gate_factory: Box::new(|_| Ok(Vec::new())),
+                activity_factory: Box::new(|_| Ok(Vec::new())),
                 companion,
                 awaits_companion: false,
             })

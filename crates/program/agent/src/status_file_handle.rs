@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_config::Config;
 use quorate_host::output;
 use quorate_steering::Directory;
-use quorate_supervisor::gate::Gate;
+use quorate_supervisor::activity::Activity;
 use tokio::sync::oneshot;
 
 use crate::status_file::StatusFile;
@@ -30,8 +30,8 @@ impl StatusFileHandle {
         })
     }
 
-    pub(crate) fn gate(&self, election: &str) -> Option<Box<dyn Gate>> {
-        self.0.as_ref().map(|(file, _)| file.gate(election))
+    pub(crate) fn activity(&self, election: &str) -> Option<Box<dyn Activity>> {
+        self.0.as_ref().map(|(file, _)| file.activity(election))
     }
 
     /// Returns if the file's thread has ended, which must not happen before [`close`](Self::close).

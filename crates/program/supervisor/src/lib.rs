@@ -1,10 +1,11 @@
 //! Runs commands while a candidate leads, and makes sure that they have exited before the lease expires.
 //!
-//! This crate knows no voters and no protocol. It reads a deadline from a [`gate::Leadership`], is asked to
-//! stop through a [`gate::Gate`], and reports to a [`gate::Election`].
+//! This crate knows no voters and no protocol. It reads a deadline from a [`command::Leadership`], is asked
+//! to stop through an [`activity::Activity`], and reports to a [`command::Election`].
 //!
 //! - [`set`]: one command for each election of a set, in child processes.
-//! - [`gate`]: what opens and closes with a leadership; the runner of commands, and health checks.
+//! - [`command`]: the runner of one command, and health checks.
+//! - [`activity`]: what opens and closes with a leadership.
 //! - [`guardian`]: the processes that kill the work in time, even if Quorate itself cannot run.
 //! - [`processes`]: finds, signals and reaps the descendants of this process.
 //!
@@ -12,9 +13,10 @@
 //! ([`executable`]), chooses its [`isolation`], logs the [`protections`] of this host, and reads whether it
 //! is in a [`crash_loop`].
 
+pub mod activity;
+pub mod command;
 pub mod crash_loop;
 pub mod executable;
-pub mod gate;
 pub mod guardian;
 pub mod isolation;
 mod masking;

@@ -1,6 +1,6 @@
 //! One command for each election of a set, each in a child process with a guardian and a runner of its own.
 //!
-//! Each election has a gate and a task (`child`), which cost no process, thread or descriptor while no
+//! Each election has an activity and a task (`child`), which cost no process, thread or descriptor while no
 //! command runs. The tasks run on the main thread: the elections' thread must not start processes, which
 //! would inherit its priority.
 
@@ -27,8 +27,9 @@ use tokio_util::sync::CancellationToken;
 use self::check_turns::TurnQueue;
 use self::child::ElectionCommand;
 pub use self::parent_relay::{ParentRelayError, follow_parent};
-use crate::gate::runner::{CommandPlan, CpuQuotaScan, ExecOutcome};
-use crate::gate::{Election, ForwardedSignals, Gate, may_stop_command, stops_standby};
+use crate::activity::Activity;
+use crate::command::runner::{CommandPlan, CpuQuotaScan, ExecOutcome};
+use crate::command::{Election, ForwardedSignals, may_stop_command, stops_standby};
 
 /// How to run the command of each election.
 pub struct SetPlan {
@@ -81,11 +82,11 @@ impl CommandSet {
     /// Adds an election, and returns the handle with which the election starts and stops its command. The
     /// election must not have begun, and must have received [`CommandPlan::initial_reports`].
     #[must_use]
-    pub fn add(&self, election: Box<dyn Election>) -> Box<dyn Gate> {
-        let (gate, command) = ElectionCommand::new(Arc::clone(&self.shared), election);
+    pub fn add(&self, election: Box<dyn Election>) -> Box<dyn Activity> {
+        let (activity, command) = ElectionCommand::new(Arc::clone(&self.shared), election);
         // Sending fails only while `exec` shuts down, and then no command is started anyway.
         let _ = self.new_command_sender.send(command);
-        gate
+        activity
     }
 }
 

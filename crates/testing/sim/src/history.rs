@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate_fakes::deployment::Behavior;
 use quorate_proto::{EndReason, TrustServers, whole_ms};
 use quorate_runtime::HistoryEntry;
-use quorate_supervisor::gate::runner::NotElectedReason;
+use quorate_supervisor::command::runner::NotElectedReason;
 
 use crate::addresses::Side;
 use crate::faults::Fault;

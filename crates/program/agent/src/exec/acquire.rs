@@ -12,7 +12,7 @@ use quorate_runtime::{
     Snapshot, VoterStanding, VoterStatus, Wait,
 };
 use quorate_steering::Node;
-use quorate_supervisor::gate::runner::{Acquire, NotElectedReason, OuterLeases};
+use quorate_supervisor::command::runner::{Acquire, NotElectedReason, OuterLeases};
 use tokio::runtime::Handle;
 
 use super::other_runs::DuplicateRunDetector;

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::Context;
 use quorate_config::{Log, LogFormat, LogLevel};
-use quorate_supervisor::gate::runner::FORWARDED_SIGNALS;
+use quorate_supervisor::command::runner::FORWARDED_SIGNALS;
 use quorate_supervisor::guardian::{self, Scope, StopSignals, code};
 use quorate_supervisor::set;
 

@@ -1,12 +1,12 @@
-//! What `exec` adds to the candidate: a gate for each election, which starts and stops the command, and the
-//! task whose end decides the exit code.
+//! What `exec` adds to the candidate: an activity for each election, which starts and stops the command, and
+//! the task whose end decides the exit code.
 //!
 //! There are three shapes: one command for one election, one command for any of several slots, and a command
 //! for each election of a set.
 
 use anyhow::{Context, bail};
 use quorate_config::Config;
-use quorate_supervisor::gate::runner::{self, CommandPlan, ExecOutcome};
+use quorate_supervisor::command::runner::{self, CommandPlan, ExecOutcome};
 use quorate_supervisor::guardian::DeadlineSender;
 use quorate_supervisor::set::{CommandSet, SetPlan};
 use tokio::sync::oneshot;
@@ -32,15 +32,15 @@ impl SingleCommand {
         let Self { plan, policy, shutdown, deadline_sender } = self;
         let (started, started_receiver) = oneshot::channel();
         let mut runner_arguments = Some((plan, shutdown, deadline_sender, started));
-        let gate_factory = Box::new(move |election: LocalElection| {
+        let activity_factory = Box::new(move |election: LocalElection| {
             let (plan, shutdown, deadline_sender, started) =
                 runner_arguments.take().context("a single election has begun twice")?;
             election.register_command(&plan);
-            let (gate, outcome) = runner::start(plan, Box::new(election), shutdown, deadline_sender)
+            let (activity, outcome) = runner::start(plan, Box::new(election), shutdown, deadline_sender)
                 .context("cannot start the thread that supervises the command")?;
             // Ignore a failed send: the receiver is dropped only when `exec` is exiting.
             let _ = started.send(outcome);
-            Ok(vec![gate])
+            Ok(vec![activity])
         });
         let companion = Box::pin(async move {
             let Ok(outcome) = started_receiver.await?.await else {
@@ -48,7 +48,7 @@ impl SingleCommand {
             };
             Ok(policy.exit(outcome))
         });
-        CampaignExtension { gate_factory, companion, awaits_companion: true }
+        CampaignExtension { activity_factory, companion, awaits_companion: true }
     }
 
     /// Builds the extension for `--limit`. The runner starts when the last slot's election is added.
@@ -58,8 +58,8 @@ impl SingleCommand {
         let (started, started_receiver) = oneshot::channel();
         let mut runner_arguments = Some((plan, shutdown.clone(), deadline_sender, started));
 
-        let gate_factory = Box::new(move |election| {
-            let gate = builder.add(election).context("an election is not a slot")?;
+        let activity_factory = Box::new(move |election| {
+            let activity = builder.add(election).context("an election is not a slot")?;
             if let Some(slots) = builder.complete() {
                 let (plan, shutdown, deadline_sender, started) =
                     runner_arguments.take().context("a slot has begun twice")?;
@@ -69,7 +69,7 @@ impl SingleCommand {
                 // Ignore a failed send: the receiver is dropped only when `exec` is exiting.
                 let _ = started.send((slots, outcome));
             }
-            Ok(vec![gate])
+            Ok(vec![activity])
         });
 
         let companion = Box::pin(async move {
@@ -85,7 +85,7 @@ impl SingleCommand {
             Ok(policy.exit(outcome))
         });
 
-        CampaignExtension { gate_factory, companion, awaits_companion: true }
+        CampaignExtension { activity_factory, companion, awaits_companion: true }
     }
 }
 
@@ -104,7 +104,7 @@ pub(super) fn for_set(
         child: Box::new(move |election| ChildArguments { election: election.to_owned(), log }.command()),
     };
     let (commands, supervising) = CommandSet::new(set_plan, shutdown).context("cannot listen for signals")?;
-    let gate_factory = Box::new(move |election: LocalElection| {
+    let activity_factory = Box::new(move |election: LocalElection| {
         election.register_command(&plan);
         Ok(vec![commands.add(Box::new(election))])
     });
@@ -112,5 +112,5 @@ pub(super) fn for_set(
         let outcome = supervising.await.context("the task of a command failed")?;
         Ok(policy.exit(outcome))
     });
-    Ok(CampaignExtension { gate_factory, companion, awaits_companion: true })
+    Ok(CampaignExtension { activity_factory, companion, awaits_companion: true })
 }

@@ -27,7 +27,7 @@ use quorate_proto::{Moment, Now, Term, Timing, whole_ms};
 use quorate_redis::VoterErrorKind;
 use quorate_runtime::{Ending, HistoryEntry, HolderInfo, Leader, Phase, Rival, VoterStanding, WallTime};
 use quorate_steering::{NoteStore, read_history, unreadable_voters};
-use quorate_supervisor::gate::runner::{Acquire, NotElectedReason};
+use quorate_supervisor::command::runner::{Acquire, NotElectedReason};
 use tokio::task::JoinHandle;
 
 use super::acquire::{Contender, acquire_timeout, is_earlier_pod_of_own_job};

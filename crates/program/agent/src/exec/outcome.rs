@@ -5,8 +5,8 @@ use std::rc::Rc;
 
 use quorate_host::clock;
 use quorate_steering::Directory;
+use quorate_supervisor::command::runner::{ExecOutcome, NotElectedReason, OnConflict, RunRules, StopCause};
 use quorate_supervisor::crash_loop::CrashLoop;
-use quorate_supervisor::gate::runner::{ExecOutcome, NotElectedReason, OnConflict, RunRules, StopCause};
 
 use crate::Exit;
 

@@ -14,9 +14,9 @@ use quorate_config::{Config, Watchdog, service_flags};
 use quorate_http::agent_discovery::connectable_address;
 use quorate_proto::LeasePolicy;
 use quorate_steering::WorkPolicy;
-use quorate_supervisor::gate::health::HealthCheck;
-use quorate_supervisor::gate::lifecycle::Lifecycle;
-use quorate_supervisor::gate::runner::{Backoffs, CommandPlan, RoleHooks, RunRules};
+use quorate_supervisor::command::health::HealthCheck;
+use quorate_supervisor::command::lifecycle::Lifecycle;
+use quorate_supervisor::command::runner::{Backoffs, CommandPlan, RoleHooks, RunRules};
 use quorate_supervisor::guardian::{self, CommandSpec, Isolation};
 use quorate_supervisor::isolation::PidNamespace;
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use quorate_config::once::{self, JOB_SEPARATOR};
 use quorate_proto::Term;
 use quorate_runtime::{CandidateInfo, HistoryEntry};
-use quorate_supervisor::gate::runner::Acquire;
+use quorate_supervisor::command::runner::Acquire;
 
 /// The shortest period of cron and of a `CronJob`, and the default accuracy of a systemd timer.
 const MINUTE: Duration = Duration::from_mins(1);

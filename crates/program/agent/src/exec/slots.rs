@@ -16,8 +16,11 @@ use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_redis::slot_name;
 use quorate_runtime::{BoxFuture, ElectionHandle, Phase, WorkEvent};
-use quorate_supervisor::gate::runner::{self, Acquire, CommandPlan, ExecOutcome, NotElectedReason, Report};
-use quorate_supervisor::gate::{Election, Gate, GateKind, Leadership};
+use quorate_supervisor::activity::{Activity, ActivityKind};
+use quorate_supervisor::command::runner::{
+    self, Acquire, CommandPlan, ExecOutcome, NotElectedReason, Report,
+};
+use quorate_supervisor::command::{Election, Leadership};
 use quorate_supervisor::guardian::DeadlineSender;
 use tokio::sync::{Notify, oneshot};
 use tokio_util::sync::CancellationToken;
@@ -42,19 +45,19 @@ pub(super) struct SlotsBuilder {
     name: String,
     elections: Vec<Option<LocalElection>>,
     selection: Arc<SlotSelection>,
-    /// The gate that tells the runner thread to start and stop the command. The runner ends when this gate is
-    /// dropped, so the gate cannot be stored in [`Slots`], which the runner owns.
+    /// The activity that tells the runner thread to start and stop the command. The runner ends when this
+    /// activity is dropped, so the activity cannot be stored in [`Slots`], which the runner owns.
     runner_handle: Arc<Mutex<Option<RunnerHandle>>>,
 }
 
 struct RunnerHandle {
-    gate: Box<dyn Gate>,
+    activity: Box<dyn Activity>,
     slots: Slots,
 }
 
 struct SlotSelection {
     state: Mutex<State>,
-    gate_closed: Notify,
+    activity_closed: Notify,
 }
 
 struct State {
@@ -66,7 +69,7 @@ struct State {
     is_command_active: bool,
 }
 
-struct SlotGate {
+struct SlotActivity {
     slot: usize,
     runner_handle: Arc<Mutex<Option<RunnerHandle>>>,
     /// Whether the command was started for the current leadership of this slot.
@@ -85,7 +88,7 @@ impl Slots {
         SlotsBuilder {
             name: name.into(),
             elections: std::iter::repeat_with(|| None).take(limit).collect(),
-            selection: Arc::new(SlotSelection { state, gate_closed: Notify::new() }),
+            selection: Arc::new(SlotSelection { state, activity_closed: Notify::new() }),
             runner_handle: Arc::default(),
         }
     }
@@ -96,7 +99,7 @@ impl Slots {
             if self.campaign_for_more_slots(clock::now().at) {
                 tokio::time::sleep(POLL_INTERVAL).await;
             } else {
-                self.selection.gate_closed.notified().await;
+                self.selection.activity_closed.notified().await;
             }
         }
         std::future::pending().await
@@ -205,15 +208,19 @@ fn is_held_by_other(handle: &ElectionHandle, now: Moment) -> bool {
 }
 
 impl SlotsBuilder {
-    /// Adds the election of a slot before it begins, and returns the gate that starts and stops the command
-    /// for that slot. Returns `None` if the election is not a slot of this name.
-    pub(super) fn add(&mut self, election: LocalElection) -> Option<Box<dyn Gate>> {
+    /// Adds the election of a slot before it begins, and returns the activity that starts and stops the
+    /// command for that slot. Returns `None` if the election is not a slot of this name.
+    pub(super) fn add(&mut self, election: LocalElection) -> Option<Box<dyn Activity>> {
         let name = &election.handle.candidate_info().election;
         let slot = (0..self.elections.len()).find(|slot| slot_name(&self.name, *slot) == *name)?;
         election.control.stop_campaigning();
         election.handle.report(WorkEvent::CommandExpected);
         self.elections[slot] = Some(election);
-        Some(Box::new(SlotGate { slot, runner_handle: Arc::clone(&self.runner_handle), has_opened: false }))
+        Some(Box::new(SlotActivity {
+            slot,
+            runner_handle: Arc::clone(&self.runner_handle),
+            has_opened: false,
+        }))
     }
 
     /// Takes the slots once all their elections have been added. Returns `Some` only once.
@@ -233,23 +240,23 @@ impl SlotsBuilder {
         deadline_sender: DeadlineSender,
     ) -> io::Result<oneshot::Receiver<ExecOutcome>> {
         plan.initial_reports().for_each(|report| slots.report(report));
-        let (gate, outcome) = runner::start(plan, Box::new(slots.clone()), shutdown, deadline_sender)?;
-        *lock(&self.runner_handle) = Some(RunnerHandle { gate, slots: slots.clone() });
+        let (activity, outcome) = runner::start(plan, Box::new(slots.clone()), shutdown, deadline_sender)?;
+        *lock(&self.runner_handle) = Some(RunnerHandle { activity, slots: slots.clone() });
         Ok(outcome)
     }
 }
 
-impl Gate for SlotGate {
-    fn kind(&self) -> GateKind {
-        GateKind::Command
+impl Activity for SlotActivity {
+    fn kind(&self) -> ActivityKind {
+        ActivityKind::Command
     }
 
     fn open(&mut self, term: Term) {
-        if let Some(RunnerHandle { gate, slots }) = &mut *lock(&self.runner_handle)
+        if let Some(RunnerHandle { activity, slots }) = &mut *lock(&self.runner_handle)
             && slots.try_select_slot(self.slot)
         {
             self.has_opened = true;
-            gate.open(term);
+            activity.open(term);
         }
     }
 
@@ -258,15 +265,15 @@ impl Gate for SlotGate {
         if !std::mem::take(&mut self.has_opened) {
             return Box::pin(async {});
         }
-        let Some(RunnerHandle { gate, slots }) = runner_handle.as_mut() else {
+        let Some(RunnerHandle { activity, slots }) = runner_handle.as_mut() else {
             return Box::pin(async {});
         };
-        let gate_closed = gate.close(reason);
+        let activity_closed = activity.close(reason);
         let selection = Arc::clone(&slots.selection);
         Box::pin(async move {
-            gate_closed.await;
+            activity_closed.await;
             lock(&selection.state).is_command_active = false;
-            selection.gate_closed.notify_one();
+            selection.activity_closed.notify_one();
         })
     }
 }

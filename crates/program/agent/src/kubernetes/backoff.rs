@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_supervisor::gate::Backoff;
+use quorate_supervisor::command::Backoff;
 
 /// The initial backoff: long enough for a conflict or a brief outage to pass, and no burden on the API
 /// server.

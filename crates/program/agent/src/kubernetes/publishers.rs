@@ -6,7 +6,7 @@ use futures_util::future::{FutureExt, LocalBoxFuture, join_all};
 use quorate_config::PublisherSettings;
 use quorate_host::clock;
 use quorate_runtime::{DeadlineTimer, ElectionHandle};
-use quorate_supervisor::gate::GateCommand;
+use quorate_supervisor::activity::Transition;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::spawn_local;
 use tokio_util::sync::CancellationToken;
@@ -27,7 +27,7 @@ pub(super) async fn publish(
     context: Rc<PublisherContext>,
     settings: PublisherSettings,
     election: ElectionHandle,
-    commands: mpsc::Receiver<GateCommand>,
+    transitions: mpsc::Receiver<Transition>,
     alarm: DeadlineTimer,
     shutdown: &CancellationToken,
 ) {
@@ -36,7 +36,7 @@ pub(super) async fn publish(
     let mut publishers = Publishers { context, desired, desired_routing, results: Vec::new() };
     let tasks = publishers.create_tasks(settings);
     let lifecycle = async {
-        shutdown.run_until_cancelled(publishers.handle_gate_commands(&election, commands, alarm)).await;
+        shutdown.run_until_cancelled(publishers.handle_transitions(&election, transitions, alarm)).await;
         publishers.finish_withdrawal().await;
     };
     tokio::select! {
@@ -95,12 +95,12 @@ impl Publishers {
         run_publisher(publisher, election, metrics_sink, desired, sender).boxed_local()
     }
 
-    /// Handles the election's `Open` and `Close` commands. Publishes this candidate as leader between them,
-    /// unless the soft deadline has passed.
-    async fn handle_gate_commands(
+    /// Handles the election's `Open` and `Close` transitions. Publishes this candidate as leader between
+    /// them, unless the soft deadline has passed.
+    async fn handle_transitions(
         &self,
         election: &ElectionHandle,
-        mut commands: mpsc::Receiver<GateCommand>,
+        mut transitions: mpsc::Receiver<Transition>,
         mut alarm: DeadlineTimer,
     ) {
         // `open` is the term between `Open` and `Close`. `last` is the most recently opened term.
@@ -121,10 +121,10 @@ impl Publishers {
 
             tokio::select! {
                 biased;
-                command = commands.recv() => match command {
+                transition = transitions.recv() => match transition {
                     None => return,
-                    Some(GateCommand::Open(term)) => (open, last) = (Some(term), Some(term)),
-                    Some(GateCommand::Close(_, done)) => {
+                    Some(Transition::Open(term)) => (open, last) = (Some(term), Some(term)),
+                    Some(Transition::Close(_, done)) => {
                         open = None;
                         self.set_desired(DesiredState::NotLeader(last), DesiredState::NotLeader(last));
                         self.confirm_when_in_sync(done);

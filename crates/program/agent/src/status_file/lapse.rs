@@ -14,7 +14,7 @@ use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_runtime::{Absence, BoxFuture};
 use quorate_steering::{Directory, ElectionEntry};
-use quorate_supervisor::gate::{Gate, GateKind};
+use quorate_supervisor::activity::{Activity, ActivityKind};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -30,8 +30,8 @@ pub(super) struct FileState {
 
 /// Shows one election's leadership in the status file, and meanwhile checks that the file's deadline does not
 /// pass.
-pub(super) struct StatusFileGate {
-    writer: Box<dyn Gate>,
+pub(super) struct StatusFileActivity {
+    writer: Box<dyn Activity>,
     election: String,
     directory: Directory,
     file_state: watch::Receiver<FileState>,
@@ -40,9 +40,9 @@ pub(super) struct StatusFileGate {
     watch_task: JoinSet<()>,
 }
 
-impl StatusFileGate {
+impl StatusFileActivity {
     pub(super) fn new(
-        writer: Box<dyn Gate>,
+        writer: Box<dyn Activity>,
         election: String,
         directory: Directory,
         file_state: watch::Receiver<FileState>,
@@ -58,9 +58,13 @@ impl StatusFileGate {
     }
 }
 
-impl Gate for StatusFileGate {
-    fn kind(&self) -> GateKind {
-        if self.has_lapsed.load(Ordering::Relaxed) { GateKind::LapsedStatusFile } else { self.writer.kind() }
+impl Activity for StatusFileActivity {
+    fn kind(&self) -> ActivityKind {
+        if self.has_lapsed.load(Ordering::Relaxed) {
+            ActivityKind::LapsedStatusFile
+        } else {
+            self.writer.kind()
+        }
     }
 
     fn open(&mut self, term: Term) {

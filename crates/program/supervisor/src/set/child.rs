@@ -24,8 +24,9 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::SharedState;
 use super::link::{ChildOutcome, ChildSettings, FromChild, Link, ToChild};
-use crate::gate::runner::{Backoffs, ExecOutcome, OnExit, Report, StopCause};
-use crate::gate::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, threaded_gate};
+use crate::activity::{Activity, ActivityKind, TRANSITION_QUEUE_CAPACITY, Transition, threaded_activity};
+use crate::command::runner::{Backoffs, ExecOutcome, OnExit, Report, StopCause};
+use crate::command::{Election, Leadership};
 
 const KILLED_EXIT_CODE: u8 = 128 + Signal::SIGKILL as u8;
 
@@ -35,7 +36,7 @@ pub(super) struct ElectionCommand {
     election: Box<dyn Election>,
     leadership: Arc<dyn Leadership>,
     /// Commands from the election. The channel closes when the election has ended.
-    gate_commands: mpsc::Receiver<GateCommand>,
+    transitions: mpsc::Receiver<Transition>,
     backoffs: Backoffs,
     /// The earliest time for starting the next child. Used only with `--promote` and `--demote`.
     next_start: Moment,
@@ -64,13 +65,19 @@ struct Child {
 
 impl ElectionCommand {
     /// Creates the command's state, and the handle through which the election controls the command.
-    pub(super) fn new(shared: Arc<SharedState>, election: Box<dyn Election>) -> (Box<dyn Gate>, Self) {
+    pub(super) fn new(shared: Arc<SharedState>, election: Box<dyn Election>) -> (Box<dyn Activity>, Self) {
         let leadership = election.leadership();
-        let (sender, gate_commands) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-        let gate =
-            threaded_gate(GateKind::Command, move |gate_command| drop(sender.try_send(gate_command)), None);
+        let (sender, transitions) = mpsc::channel(TRANSITION_QUEUE_CAPACITY);
+        let activity = threaded_activity(
+            ActivityKind::Command,
+            move |transition| drop(sender.try_send(transition)),
+            None,
+        );
         let backoffs = shared.plan.command.backoffs;
-        (gate, Self { shared, election, leadership, gate_commands, backoffs, next_start: Moment::default() })
+        (
+            activity,
+            Self { shared, election, leadership, transitions, backoffs, next_start: Moment::default() },
+        )
     }
 
     /// Runs until the election has ended. With `--promote` and `--demote`, also waits until the command has
@@ -82,16 +89,16 @@ impl ElectionCommand {
                 Box::pin(self.run_child(None)).await;
             }
         }
-        while let Some(gate_command) = self.gate_commands.recv().await {
-            match gate_command {
+        while let Some(transition) = self.transitions.recv().await {
+            match transition {
                 // Start no child if a `Close` is already queued, or is about to follow because of a shutdown.
-                GateCommand::Open(term)
-                    if self.gate_commands.is_empty() && !self.shared.shutdown.is_cancelled() =>
+                Transition::Open(term)
+                    if self.transitions.is_empty() && !self.shared.shutdown.is_cancelled() =>
                 {
                     Box::pin(self.run_child(Some(term))).await;
                 }
-                GateCommand::Open(_) => {}
-                GateCommand::Close(_, done) => drop(done.send(())),
+                Transition::Open(_) => {}
+                Transition::Close(_, done) => drop(done.send(())),
             }
         }
     }
@@ -119,11 +126,11 @@ impl ElectionCommand {
             tokio::select! {
                 biased;
                 () = self.shared.shutdown.cancelled() => return false,
-                gate_command = self.gate_commands.recv() => match gate_command {
+                transition = self.transitions.recv() => match transition {
                     // Ignore a term that is won during the backoff. The candidate has already been told to
                     // hand over, which ends that term.
-                    Some(GateCommand::Open(_)) => {}
-                    Some(GateCommand::Close(_, done)) => drop(done.send(())),
+                    Some(Transition::Open(_)) => {}
+                    Some(Transition::Close(_, done)) => drop(done.send(())),
                     None => return false,
                 },
                 () = &mut may_start => return true,
@@ -177,9 +184,9 @@ impl ElectionCommand {
                     }
                     status = Some(ended);
                 }
-                gate_command = self.gate_commands.recv(), if is_election_running => {
-                    is_election_running = gate_command.is_some();
-                    self.handle_gate_command(&mut child, gate_command);
+                transition = self.transitions.recv(), if is_election_running => {
+                    is_election_running = transition.is_some();
+                    self.handle_transition(&mut child, transition);
                 }
                 () = self.shared.shutdown.cancelled(), if !child.is_exit_requested => child.request_exit(),
                 _ = renewals.changed() => self.send_renewal(&mut child),
@@ -259,18 +266,18 @@ impl ElectionCommand {
         }
     }
 
-    fn handle_gate_command(&mut self, child: &mut Child, gate_command: Option<GateCommand>) {
-        match gate_command {
+    fn handle_transition(&mut self, child: &mut Child, transition: Option<Transition>) {
+        match transition {
             // Hand over: this child runs no more work, and a new child starts only with the next term.
-            Some(GateCommand::Open(_)) if !self.has_roles() && (child.is_exit_requested || child.is_gone) => {
+            Some(Transition::Open(_)) if !self.has_roles() && (child.is_exit_requested || child.is_gone) => {
                 self.back_off(Duration::ZERO, false);
             }
-            Some(GateCommand::Open(term)) => self.open(child, term),
-            Some(GateCommand::Close(reason, done)) if child.lease.is_some() => {
+            Some(Transition::Open(term)) => self.open(child, term),
+            Some(Transition::Close(reason, done)) if child.lease.is_some() => {
                 child.link.send(&ToChild::Stop(reason));
                 child.close_confirmation = Some(done);
             }
-            Some(GateCommand::Close(_, done)) => drop(done.send(())),
+            Some(Transition::Close(_, done)) => drop(done.send(())),
             None => child.request_exit(),
         }
     }

@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 
-use crate::gate::LeaseName;
-use crate::gate::runner::{CommandPlan, Report};
+use crate::command::LeaseName;
+use crate::command::runner::{CommandPlan, Report};
 
 /// The number of unsent bytes above which the connection counts as congested. The socket's buffer is then
 /// full, with hundreds of unread messages.

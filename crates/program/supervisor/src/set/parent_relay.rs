@@ -21,8 +21,9 @@ use tokio_util::sync::CancellationToken;
 use super::check_turns::TurnRelay;
 use super::link::{ChildOutcome, ChildSettings, FromChild, Link, ToChild};
 use super::relayed::RelayedLeadership;
-use crate::gate::runner::{self, Acquire, CpuQuotaSource, ExecOutcome, NotElectedReason, Report};
-use crate::gate::{Election, Gate, Leadership};
+use crate::activity::Activity;
+use crate::command::runner::{self, Acquire, CpuQuotaSource, ExecOutcome, NotElectedReason, Report};
+use crate::command::{Election, Leadership};
 use crate::guardian::{DeadlineSender, StopListener, StopSignalSource};
 use crate::processes;
 
@@ -105,11 +106,11 @@ struct ParentRelay {
     /// Shared with the runner, which sets the priority of the command.
     has_exclusive_quota: Arc<AtomicBool>,
     /// The handle that starts and stops the work. Dropping it ends the thread that runs the command.
-    gate: Option<Box<dyn Gate>>,
+    activity: Option<Box<dyn Activity>>,
     /// The term for which the work is running, or is being stopped.
     term: Option<Term>,
     /// Completes when the work has stopped. Set only while the work is being stopped.
-    pending_gate_close: Option<BoxFuture<'static, ()>>,
+    pending_close: Option<BoxFuture<'static, ()>>,
     /// The runner's reports. The channel needs no bound: each report follows a process exit or a health
     /// check, and is read promptly.
     reports: mpsc::UnboundedReceiver<Report>,
@@ -141,8 +142,9 @@ impl ParentRelay {
         let has_roles = plan.roles.is_some();
         let has_exclusive_quota = Arc::new(AtomicBool::new(has_exclusive_quota));
         let quota = CpuQuotaSource::Parent(Arc::clone(&has_exclusive_quota));
-        let (gate, outcome) = runner::start_with(plan, election, shutdown.clone(), deadline_sender, quota)?;
-        let gate = Some(gate);
+        let (activity, outcome) =
+            runner::start_with(plan, election, shutdown.clone(), deadline_sender, quota)?;
+        let activity = Some(activity);
 
         Ok(Self {
             link,
@@ -150,9 +152,9 @@ impl ParentRelay {
             shutdown,
             has_roles,
             has_exclusive_quota,
-            gate,
+            activity,
             term: None,
-            pending_gate_close: None,
+            pending_close: None,
             reports,
             check_turns,
             outcome,
@@ -171,7 +173,7 @@ impl ParentRelay {
                 biased;
                 Some(report) = self.reports.recv() => self.relay(report),
                 outcome = &mut self.outcome => break outcome?,
-                Some(()) = OptionFuture::from(self.pending_gate_close.as_mut()) => self.confirm_closed(),
+                Some(()) = OptionFuture::from(self.pending_close.as_mut()) => self.confirm_closed(),
                 message = self.link.next(), if has_parent => {
                     has_parent = message.is_some();
                     self.handle(message.as_ref());
@@ -195,7 +197,7 @@ impl ParentRelay {
             }
 
             if is_ending && self.term.is_none() {
-                self.gate = None;
+                self.activity = None;
             }
         };
 
@@ -228,7 +230,7 @@ impl ParentRelay {
             Some(&ToChild::Lead(term, until)) => {
                 self.leadership.begin(clock::now(), term, until);
                 self.term = Some(term);
-                self.gate.iter_mut().for_each(|gate| gate.open(term));
+                self.activity.iter_mut().for_each(|activity| activity.open(term));
             }
             Some(&ToChild::Renewed { until, has_exclusive_quota }) => {
                 self.has_exclusive_quota.store(has_exclusive_quota, Ordering::Relaxed);
@@ -258,7 +260,7 @@ impl ParentRelay {
     fn renew(&mut self, until: Moment) {
         let claim = self.leadership.extend(clock::now().at, until);
         if let Some(claim) =
-            claim.filter(|claim| claim.sealed && self.term.is_some() && self.pending_gate_close.is_none())
+            claim.filter(|claim| claim.sealed && self.term.is_some() && self.pending_close.is_none())
         {
             self.relay(Report::RanOut(claim.term));
         }
@@ -266,16 +268,16 @@ impl ParentRelay {
 
     /// Stops the work of the current term, if there is one. A second call can only bring the kill forward.
     fn stop(&mut self, reason: EndReason) {
-        let (Some(gate), Some(_)) = (&mut self.gate, self.term) else { return };
-        if self.pending_gate_close.is_none() || reason != EndReason::Resigned {
-            let pending_gate_close = gate.close(reason);
-            self.pending_gate_close.get_or_insert(pending_gate_close);
+        let (Some(activity), Some(_)) = (&mut self.activity, self.term) else { return };
+        if self.pending_close.is_none() || reason != EndReason::Resigned {
+            let pending_close = activity.close(reason);
+            self.pending_close.get_or_insert(pending_close);
             self.leadership.give_up(clock::now().at);
         }
     }
 
     fn confirm_closed(&mut self) {
-        self.pending_gate_close = None;
+        self.pending_close = None;
         let Some(term) = self.term.take() else { return };
         if self.has_roles {
             self.link.send(&FromChild::Closed(term));

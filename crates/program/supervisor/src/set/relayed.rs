@@ -12,7 +12,7 @@ use quorate_proto::{Moment, Now, Term};
 use quorate_work_contract::{Claim, Margins, StopDecision};
 use tokio::sync::watch;
 
-use crate::gate::{Leadership, LeaseName};
+use crate::command::{Leadership, LeaseName};
 
 pub(super) struct RelayedLeadership {
     /// The name of the lease. The elections of a set have no slots, so `name.election` is the election's full

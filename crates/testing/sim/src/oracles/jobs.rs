@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_config::once::DEFAULT_HOLD_AT_LEAST;
-use quorate_supervisor::gate::runner::NotElectedReason;
+use quorate_supervisor::command::runner::NotElectedReason;
 
 use super::health::{Health, has_kill_or_shutdown};
 use super::{Excuse, Oracle, Verdict, first_excuse};

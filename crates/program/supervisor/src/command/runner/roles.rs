@@ -22,9 +22,9 @@ use super::lease::Lease;
 use super::policy::SupervisionPolicy;
 use super::process_tree::KillReason;
 use super::spawner::Spawner;
-use super::{ElectionLink, GateCommand, Report};
-use crate::gate::children::Child;
-use crate::gate::kill_timer::KillTimer;
+use super::{ElectionLink, Report, Transition};
+use crate::command::children::Child;
+use crate::command::kill_timer::KillTimer;
 use crate::processes::ProcessExit;
 
 /// Lines for `sh -c` that promote and demote the command. Exit code 0 means success.
@@ -109,13 +109,13 @@ impl PromotedTerm {
     /// Applies renewals, and marks the term as ending once its soft deadline has passed.
     pub(super) fn update_lease(
         &mut self,
-        gate_commands: &mut mpsc::Receiver<GateCommand>,
+        transitions: &mut mpsc::Receiver<Transition>,
         kill_timer: &mut KillTimer,
         now: Now,
     ) {
         self.lease.apply_renewals(kill_timer, now.at);
         if self.scheduled_demotion.is_none() {
-            let scheduled_demotion = self.lease.check_soft_deadline(gate_commands, now);
+            let scheduled_demotion = self.lease.check_soft_deadline(transitions, now);
             self.schedule_demotion(scheduled_demotion);
         }
     }

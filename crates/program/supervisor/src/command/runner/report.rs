@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize};
 
 use super::health_wait::{FirstHealthCheckWait, HealthEvidence};
 use super::policy::Backoffs;
-use crate::gate::health::HealthCheck;
-use crate::gate::{Election, Leadership};
+use crate::command::health::HealthCheck;
+use crate::command::{Election, Leadership};
 
 /// An event of the command that concerns its election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::command_exit::CommandExit;
 use super::process_tree::{KillReason, ProcessTree};
 use super::{CommandPlan, ElectionLink, ExecOutcome, OnExit, OnLost, Report, RunKind, StopCause};
-use crate::gate::Backoff;
+use crate::command::Backoff;
 use crate::guardian::unkillable;
 
 /// The shortest and longest delay between two runs of a command that ends by itself. With a delay of a

@@ -13,9 +13,9 @@ use super::kill_deadline::KillDeadline;
 use super::signal_permissions::SignalPermissionMonitor;
 use super::stop_order::{StopSignalSequencer, UNLIMITED_DEPTH};
 use super::{CommandPlan, StopCause};
-use crate::gate::CLOSE_GRACE_PERIOD;
-use crate::gate::children::Child;
-use crate::gate::signal_forwarding::may_stop_command;
+use crate::activity::CLOSE_GRACE_PERIOD;
+use crate::command::children::Child;
+use crate::command::signal_forwarding::may_stop_command;
 use crate::guardian::unkillable::HIDDEN_PROCESS_REMEDY;
 use crate::processes::{self, Descendant, Descendants, ProcessExit, SignalOutcome};
 
@@ -23,7 +23,7 @@ use crate::processes::{self, Descendant, Descendants, ProcessExit, SignalOutcome
 pub(super) const CHILDREN_TIMEOUT_REASON: &str = "children_timeout";
 
 /// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_supervisor::gate::runner::work";
+const LOG_TARGET: &str = "quorate_supervisor::command::runner::work";
 
 /// The time between two sweeps that kill descendants. A process that is forked during one sweep is found by
 /// the next.

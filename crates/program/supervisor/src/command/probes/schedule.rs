@@ -31,17 +31,17 @@ const RETRY_DIVISOR: u32 = 4;
 const MIN_RETRY_DELAY: Duration = Duration::from_millis(25);
 
 /// A failed health check, probe or hook, because of which the work is stopped.
-pub(in crate::gate) struct ProbeFailure {
-    pub(in crate::gate) cause: FailureCause,
-    pub(in crate::gate) why: String,
+pub(in crate::command) struct ProbeFailure {
+    pub(in crate::command) cause: FailureCause,
+    pub(in crate::command) why: String,
     /// How long the work may take to stop after it has failed the probe (`terminationGracePeriodSeconds`).
-    pub(in crate::gate) grace_period: Option<Duration>,
+    pub(in crate::command) grace_period: Option<Duration>,
 }
 
 impl Lifecycle {
     /// Runs `postStart` and the probes for newly started work, and reports changes of readiness. Returns the
     /// first fatal failure.
-    pub(in crate::gate) async fn until_failure(
+    pub(in crate::command) async fn until_failure(
         &self,
         probe_runner: &ProbeRunner,
         report: impl Fn(WorkState),

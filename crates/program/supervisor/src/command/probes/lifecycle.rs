@@ -81,7 +81,7 @@ impl Lifecycle {
     }
 
     /// Replaces a placeholder in the paths of requests.
-    pub(in crate::gate) fn replace_placeholder(&mut self, placeholder: &str, value: &str) {
+    pub(in crate::command) fn replace_placeholder(&mut self, placeholder: &str, value: &str) {
         let probes = [&mut self.startup, &mut self.liveness, &mut self.readiness].into_iter().flatten();
         let hooks = [&mut self.post_start, &mut self.pre_stop].into_iter().flatten();
         for action in probes.map(|probe| &mut probe.action).chain(hooks.map(|hook| &mut hook.action)) {

@@ -16,14 +16,14 @@ use super::lease::Lease;
 use super::policy::SupervisionPolicy;
 use super::process_tree::{CHILDREN_TIMEOUT_REASON, KILL_RETRY_INTERVAL, KillReason, ProcessTree};
 use super::spawner::Spawner;
-use super::{CommandPlan, ElectionLink, GateCommand, OnExit, Report, StopCause, stops_standby};
-use crate::gate::kill_timer::KillTimer;
-use crate::gate::probes::ProbeFailure;
+use super::{CommandPlan, ElectionLink, OnExit, Report, StopCause, Transition, stops_standby};
+use crate::command::kill_timer::KillTimer;
+use crate::command::probes::ProbeFailure;
 use crate::guardian::container_stop_signal;
 use crate::processes::Descendants;
 
 /// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_supervisor::gate::runner::term";
+const LOG_TARGET: &str = "quorate_supervisor::command::runner::term";
 
 /// The state of one run of the command on the leader, until all its processes have exited.
 pub(super) struct LeaderRun {
@@ -99,7 +99,7 @@ impl LeaderRun {
     /// Applies renewals, and stops or kills the work when its deadlines have passed.
     pub(super) fn check_deadlines(
         &mut self,
-        gate_commands: &mut mpsc::Receiver<GateCommand>,
+        transitions: &mut mpsc::Receiver<Transition>,
         kill_timer: &mut KillTimer,
         spawner: &Spawner,
         policy: &mut SupervisionPolicy,
@@ -111,7 +111,7 @@ impl LeaderRun {
             self.wait_for_children(now.at);
         }
         if self.kill_deadline.is_none()
-            && let Some((reason, kill_deadline)) = self.lease.check_soft_deadline(gate_commands, now)
+            && let Some((reason, kill_deadline)) = self.lease.check_soft_deadline(transitions, now)
         {
             self.stop(reason, kill_deadline, spawner);
         }
@@ -281,8 +281,8 @@ impl LeaderRun {
         self.tighten_kill_deadline(KillDeadline::after(now, self.plan.task.stop_grace));
     }
 
-    pub(super) fn handle_command(&mut self, gate_command: Option<GateCommand>, spawner: &Spawner) {
-        if let Some((reason, kill_deadline)) = self.lease.apply_command(gate_command) {
+    pub(super) fn handle_transition(&mut self, transition: Option<Transition>, spawner: &Spawner) {
+        if let Some((reason, kill_deadline)) = self.lease.apply_transition(transition) {
             self.stop(reason, kill_deadline, spawner);
         }
     }

@@ -15,7 +15,8 @@ use tokio::sync::watch;
 
 use super::runner::{Acquire, NotElectedReason, Report};
 
-/// The deadlines of one election's leaderships. The request to stop comes through a [`Gate`](super::Gate).
+/// The deadlines of one election's leaderships. The request to stop comes through an
+/// [`Activity`](crate::activity::Activity).
 pub trait Leadership: Send + Sync {
     /// The name of the election, for logs.
     fn election(&self) -> &str;

@@ -2,7 +2,7 @@
 //!
 //! Promise: the command starts only before the claim's soft deadline. It is asked to stop at that deadline,
 //! and when leadership is lost or resigned. At the hard deadline, or after the drain timeout, the command is
-//! killed with all its descendants. The gate reports "closed" only when the kernel confirms that no
+//! killed with all its descendants. The activity reports "closed" only when the kernel confirms that no
 //! descendant is left. No step waits for the election's task, because the runner's thread reads the claim and
 //! the clock itself.
 //!
@@ -42,9 +42,12 @@ use quorate_work_contract::WorkState;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
+use super::Election;
 use super::kill_timer::KillTimer;
 use super::signal_forwarding::{ForwardedSignals, stops_standby};
-use super::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, thread, threaded_gate};
+use crate::activity::{
+    Activity, ActivityKind, TRANSITION_QUEUE_CAPACITY, Transition, thread, threaded_activity,
+};
 use crate::guardian::DeadlineSender;
 use command_exit::CommandExit;
 use health_wait::HealthEvidence;
@@ -80,7 +83,7 @@ pub fn start(
     election: Box<dyn Election>,
     shutdown: CancellationToken,
     deadline_sender: DeadlineSender,
-) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
+) -> io::Result<(Box<dyn Activity>, oneshot::Receiver<ExecOutcome>)> {
     start_with(plan, election, shutdown, deadline_sender, CpuQuotaSource::Scan(CpuQuotaScan::default()))
 }
 
@@ -91,16 +94,16 @@ pub(crate) fn start_with(
     shutdown: CancellationToken,
     deadline_sender: DeadlineSender,
     quota: CpuQuotaSource,
-) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
-    let (gate_commands, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+) -> io::Result<(Box<dyn Activity>, oneshot::Receiver<ExecOutcome>)> {
+    let (transitions, receiver) = mpsc::channel(TRANSITION_QUEUE_CAPACITY);
     let (outcome_sender, outcome) = oneshot::channel();
     let begin =
         move || Runner::new(plan, election, shutdown, deadline_sender, quota, receiver, outcome_sender);
     thread::start("quorate-work", begin, |runtime, runner| runtime.block_on(runner.run()))?;
     Ok((
-        threaded_gate(
-            GateKind::Command,
-            move |gate_command| drop(gate_commands.try_send(gate_command)),
+        threaded_activity(
+            ActivityKind::Command,
+            move |transition| drop(transitions.try_send(transition)),
             None,
         ),
         outcome,
@@ -112,7 +115,7 @@ pub(crate) fn start_with(
 struct Runner {
     plan: Rc<CommandPlan>,
     link: Rc<ElectionLink>,
-    gate_commands: mpsc::Receiver<GateCommand>,
+    transitions: mpsc::Receiver<Transition>,
     forwarded_signals: ForwardedSignals,
     spawner: Spawner,
     kill_timer: KillTimer,
@@ -138,7 +141,7 @@ impl Runner {
         shutdown: CancellationToken,
         deadline_sender: DeadlineSender,
         quota: CpuQuotaSource,
-        gate_commands: mpsc::Receiver<GateCommand>,
+        transitions: mpsc::Receiver<Transition>,
         outcome_sender: oneshot::Sender<ExecOutcome>,
     ) -> io::Result<Self> {
         let plan = Rc::new(plan);
@@ -152,7 +155,7 @@ impl Runner {
             has_started: false,
             plan,
             link,
-            gate_commands,
+            transitions,
         })
     }
 
@@ -183,15 +186,15 @@ impl Runner {
             let is_campaigning = self.policy.is_campaigning();
             tokio::select! {
                 biased;
-                gate_command = self.gate_commands.recv() => match gate_command? {
-                    GateCommand::Open(term) if is_campaigning => {
+                transition = self.transitions.recv() => match transition? {
+                    Transition::Open(term) if is_campaigning => {
                         self.link.refresh_leadership();
                         return Some(term);
                     }
                     // Do not start the command: `exec` is shutting down, so the election sends `Close` next.
-                    GateCommand::Open(term) => tracing::debug!(election = self.link.name(), term,
+                    Transition::Open(term) => tracing::debug!(election = self.link.name(), term,
                         "not starting the work: the process is ending"),
-                    GateCommand::Close(_, done) => drop(done.send(())),
+                    Transition::Close(_, done) => drop(done.send(())),
                 },
                 () = self.spawner.children.changed() => drop(self.spawner.children.reap()),
                 signal = self.forwarded_signals.next() => if stops_standby(signal) {
@@ -251,7 +254,7 @@ impl Runner {
             }
 
             leader_run.check_deadlines(
-                &mut self.gate_commands,
+                &mut self.transitions,
                 &mut self.kill_timer,
                 &self.spawner,
                 &mut self.policy,
@@ -269,7 +272,7 @@ impl Runner {
             let next_wakeup = leader_run.schedule_wakeup(now);
             tokio::select! {
                 biased;
-                gate_command = self.gate_commands.recv() => leader_run.handle_command(gate_command, &self.spawner),
+                transition = self.transitions.recv() => leader_run.handle_transition(transition, &self.spawner),
                 () = self.spawner.children.changed() => {}
                 _ = deadline_changes.changed() => {}
                 // If the kernel refuses the timer, this loop checks again at once.
@@ -395,10 +398,10 @@ impl Runner {
             let left = end.map(|end| end.observer_elapsed(clock::now().at));
             tokio::select! {
                 biased;
-                gate_command = self.gate_commands.recv() => match gate_command {
-                    Some(GateCommand::Close(reason, done)) => return Some(Interruption::Close(reason, done)),
+                transition = self.transitions.recv() => match transition {
+                    Some(Transition::Close(reason, done)) => return Some(Interruption::Close(reason, done)),
                     // Cannot happen: the election always sends `Close` before the next `Open`.
-                    Some(GateCommand::Open(_)) => {}
+                    Some(Transition::Open(_)) => {}
                     None => return Some(Interruption::ElectionEnded),
                 },
                 signal = self.forwarded_signals.next() => if stops_standby(signal) {
@@ -415,7 +418,7 @@ impl Runner {
         let Self {
             plan,
             link,
-            gate_commands,
+            transitions,
             forwarded_signals,
             wakeup_timer,
             kill_timer,
@@ -435,12 +438,12 @@ impl Runner {
                 return;
             }
 
-            process.update(now, gate_commands, kill_timer, spawner, policy);
+            process.update(now, transitions, kill_timer, spawner, policy);
             let next_wakeup = process.next_wakeup(now.at);
             tokio::select! {
                 biased;
-                gate_command = gate_commands.recv(), if process.is_election_running() => {
-                    process.handle_command(gate_command, kill_timer, spawner, policy);
+                transition = transitions.recv(), if process.is_election_running() => {
+                    process.handle_transition(transition, kill_timer, spawner, policy);
                 }
                 () = spawner.children.changed() => {}
                 _ = deadline_changes.changed() => {}

@@ -18,10 +18,10 @@ use super::policy::SupervisionPolicy;
 use super::process_tree::{KILL_RETRY_INTERVAL, KillReason, ProcessTree};
 use super::roles::{PromotedTerm, RoleHooks};
 use super::spawner::Spawner;
-use super::{CommandPlan, ElectionLink, ExecOutcome, GateCommand, Report, StopCause, stops_standby};
-use crate::gate::health::{EarlyCheckMode, HealthCheck};
-use crate::gate::kill_timer::KillTimer;
-use crate::gate::probes::ProbeFailure;
+use super::{CommandPlan, ElectionLink, ExecOutcome, Report, StopCause, Transition, stops_standby};
+use crate::command::health::{EarlyCheckMode, HealthCheck};
+use crate::command::kill_timer::KillTimer;
+use crate::command::probes::ProbeFailure;
 use crate::guardian::CommandSpec;
 
 /// How long killed processes may take to exit before an error is logged, while the candidate holds no lease.
@@ -131,27 +131,27 @@ impl PromotableProcess {
         }
     }
 
-    pub(super) fn handle_command(
+    pub(super) fn handle_transition(
         &mut self,
-        gate_command: Option<GateCommand>,
+        transition: Option<Transition>,
         kill_timer: &mut KillTimer,
         spawner: &mut Spawner,
         policy: &mut SupervisionPolicy,
     ) {
-        self.is_election_running = gate_command.is_some();
+        self.is_election_running = transition.is_some();
         if let Some(promoted_term) = &mut self.promoted_term {
-            let end = promoted_term.lease.apply_command(gate_command);
+            let end = promoted_term.lease.apply_transition(transition);
             return promoted_term.schedule_demotion(end);
         }
         if let Some(cleanup_demotion) = &mut self.cleanup_demotion {
-            return cleanup_demotion.apply_command(gate_command);
+            return cleanup_demotion.apply_transition(transition);
         }
-        match gate_command {
+        match transition {
             // Do not promote the command: `exec` is shutting down, so the election sends `Close` next.
-            Some(GateCommand::Open(_)) if policy.shutdown.is_cancelled() => {}
-            Some(GateCommand::Open(term)) => self.lead(term, kill_timer, spawner, policy),
+            Some(Transition::Open(_)) if policy.shutdown.is_cancelled() => {}
+            Some(Transition::Open(term)) => self.lead(term, kill_timer, spawner, policy),
             // Sending fails only if the election no longer waits for the work to stop.
-            Some(GateCommand::Close(_, done)) => drop(done.send(())),
+            Some(Transition::Close(_, done)) => drop(done.send(())),
             None => {}
         }
     }
@@ -208,7 +208,7 @@ impl PromotableProcess {
     pub(super) fn update(
         &mut self,
         now: Now,
-        gate_commands: &mut mpsc::Receiver<GateCommand>,
+        transitions: &mut mpsc::Receiver<Transition>,
         kill_timer: &mut KillTimer,
         spawner: &mut Spawner,
         policy: &mut SupervisionPolicy,
@@ -222,7 +222,7 @@ impl PromotableProcess {
 
         if let Some(mut promoted_term) = self.promoted_term.take() {
             let has_ended = self.work.as_ref().is_none_or(|work| work.exit_status.is_some());
-            promoted_term.update_lease(gate_commands, kill_timer, now);
+            promoted_term.update_lease(transitions, kill_timer, now);
             if promoted_term.poll_demoted(has_ended, now, spawner, policy) {
                 self.finish_demotion(promoted_term, kill_timer, policy);
             } else {

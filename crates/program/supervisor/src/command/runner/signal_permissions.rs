@@ -9,7 +9,7 @@ use crate::guardian::unkillable::KILL_PERMISSION_REMEDY;
 use crate::processes;
 
 /// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_supervisor::gate::runner::rights";
+const LOG_TARGET: &str = "quorate_supervisor::command::runner::rights";
 
 const CAP_KILL: u64 = 1 << 5;
 const CAP_SETUID: u64 = 1 << 7;

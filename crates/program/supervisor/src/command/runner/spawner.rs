@@ -12,11 +12,11 @@ use quorate_proto::Term;
 use super::health_wait::HealthEvidence;
 use super::priority::{CpuQuotaSource, WorkPriority};
 use super::{CommandPlan, ElectionLink, Environment, Report, outer_leases, set_environment};
-use crate::gate::LeaseName;
-use crate::gate::children::{Child, Children};
-use crate::gate::health::HealthCheck;
-use crate::gate::helper::HelperRunner;
-use crate::gate::probes::{ProbeFailure, ProbeRunner};
+use crate::command::LeaseName;
+use crate::command::children::{Child, Children};
+use crate::command::health::HealthCheck;
+use crate::command::helper::HelperRunner;
+use crate::command::probes::{ProbeFailure, ProbeRunner};
 use crate::guardian::{CommandSpec, Isolation, namespace_command, work_command};
 
 /// Owns the child processes of a runner, and their CPU priority.

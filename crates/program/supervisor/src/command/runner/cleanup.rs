@@ -12,10 +12,10 @@ use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 use tokio::sync::oneshot;
 
-use super::GateCommand;
+use super::Transition;
 use super::roles::RoleHooks;
 use super::spawner::Spawner;
-use crate::gate::children::Child;
+use crate::command::children::Child;
 use crate::guardian::CommandSpec;
 
 /// The value of `QUORATE_TERM` for the `--demote` that runs when `exec` starts. It is smaller than every real
@@ -106,13 +106,13 @@ impl CleanupDemotion {
     }
 
     /// Records an `Open` or `Close` message from the election, to be acted on after the demotion.
-    pub(super) fn apply_command(&mut self, gate_command: Option<GateCommand>) {
+    pub(super) fn apply_transition(&mut self, transition: Option<Transition>) {
         self.pending_term = None;
-        match (gate_command, &mut self.close_confirmations) {
-            (Some(GateCommand::Open(term)), _) => self.pending_term = Some(term),
-            (Some(GateCommand::Close(_, done)), Some(close_confirmations)) => close_confirmations.push(done),
+        match (transition, &mut self.close_confirmations) {
+            (Some(Transition::Open(term)), _) => self.pending_term = Some(term),
+            (Some(Transition::Close(_, done)), Some(close_confirmations)) => close_confirmations.push(done),
             // Sending fails only if the election no longer waits for the work to stop.
-            (Some(GateCommand::Close(_, done)), None) => drop(done.send(())),
+            (Some(Transition::Close(_, done)), None) => drop(done.send(())),
             (None, _) => {}
         }
     }

@@ -95,7 +95,7 @@ impl HealthCheck {
 
     /// Returns the reason once too many checks in a row have failed. Calls `on_pass` for each check that
     /// passes. Awaits `wait_for_turn` before each early check in the mode [`EarlyCheckMode::InTurns`].
-    pub(in crate::gate) async fn until_unhealthy(
+    pub(in crate::command) async fn until_unhealthy(
         &self,
         probe_runner: &ProbeRunner,
         on_pass: impl Fn(),
@@ -180,7 +180,7 @@ impl HealthCheck {
     }
 
     /// Replaces a placeholder in [`Self::path`].
-    pub(in crate::gate) fn replace_placeholder(&mut self, placeholder: &str, value: &str) {
+    pub(in crate::command) fn replace_placeholder(&mut self, placeholder: &str, value: &str) {
         match &mut self.probe {
             Probe::Http(target) => target.path = http::replace_placeholder(&target.path, placeholder, value),
             Probe::Request(HealthRequest(action)) => action.replace_placeholder(placeholder, value),

@@ -1,10 +1,8 @@
-//! Opens and closes all gates of an election, and limits how long they can delay the release of the lease. A
-//! gate starts and stops something with the leadership: the command, the status file, or the Kubernetes
-//! objects.
+//! Opens and closes all activities of an election, and limits how long they can delay the release of the lease.
 //!
-//! Promise: once the work has ended or was killed, no gate holds the lease for longer than the drain timeout.
-//! A gate that is still open then is *stuck*: the lease is neither renewed nor released, so it expires
-//! (protocol.md rule 10). Until the gate has closed, the candidate does not campaign and `/livez` fails.
+//! Promise: once the work has ended or was killed, no activity holds the lease for longer than the drain timeout. An
+//! activity that is still open then is *stuck*: the lease is neither renewed nor released, so it expires (protocol.md
+//! rule 10). Until the activity has closed, the candidate does not campaign and `/livez` fails.
 //!
 //! Processes that Quorate lacks the permission to kill may still be working, so the lease is kept while they
 //! run.
@@ -16,14 +14,15 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Term, whole_ms};
 use quorate_runtime::{BoxFuture, Claim, Work, WorkEvent, WorkHandle};
-use quorate_supervisor::gate::{CLOSE_GRACE_PERIOD, Gate, GateKind, kill_timer};
+use quorate_supervisor::activity::{Activity, ActivityKind, CLOSE_GRACE_PERIOD};
+use quorate_supervisor::command::kill_timer;
 use quorate_supervisor::processes;
 use tokio::time::timeout;
 
 /// Everything that starts and stops with a candidate's leadership: its command, status file and Kubernetes
 /// objects.
-pub(crate) struct Gates {
-    pub(crate) all: Vec<Box<dyn Gate>>,
+pub(crate) struct Activities {
+    pub(crate) all: Vec<Box<dyn Activity>>,
     /// The election's handle for the leadership that the command and the published state follow.
     pub(crate) handle: WorkHandle,
     /// How long stopping the command and withdrawing the published leadership may take.
@@ -32,19 +31,20 @@ pub(crate) struct Gates {
     pub(crate) status_file_promise: Option<Duration>,
 }
 
-impl Work for Gates {
+impl Work for Activities {
     fn prepare(&mut self, claim: &Claim) {
         // The watchdog's own task tries again, and ends the process if that fails, too.
         let _ = kill_timer::arm_watchdog(claim);
     }
 
     fn start(&mut self, term: Term) {
-        self.all.iter_mut().for_each(|gate| gate.open(term));
+        self.all.iter_mut().for_each(|activity| activity.open(term));
     }
 
     fn stop(&mut self, reason: EndReason) -> BoxFuture<()> {
-        let closing =
-            ClosingGates(self.all.iter_mut().map(|gate| (gate.kind(), gate.close(reason))).collect());
+        let closing = ClosingActivities(
+            self.all.iter_mut().map(|activity| (activity.kind(), activity.close(reason))).collect(),
+        );
         let closed = closing.wait(self.handle.clone(), reason, self.drain_timeout);
         // If the lease has lapsed, the file's readers stopped at the soft deadline, a whole stop grace ago.
         let promise = self.status_file_promise.filter(|_| reason != EndReason::Lapsed);
@@ -58,13 +58,12 @@ impl Work for Gates {
     }
 }
 
-/// The gates (command, status file, Kubernetes objects) that are stopping, each with a future that completes
-/// when it has stopped.
-struct ClosingGates(Vec<(GateKind, BoxFuture<()>)>);
+/// The activities that are stopping, each with a future that completes when it has stopped.
+struct ClosingActivities(Vec<(ActivityKind, BoxFuture<()>)>);
 
-impl ClosingGates {
-    /// Returns when all gates have closed, that is, stopped acting as leader. Marks the leadership as stuck
-    /// for as long as a gate is overdue.
+impl ClosingActivities {
+    /// Returns when all activities have closed, that is, stopped acting as leader. Marks the leadership as
+    /// stuck for as long as an activity is overdue.
     async fn wait(mut self, handle: WorkHandle, reason: EndReason, drain_timeout: Duration) {
         let started_at = clock::now().at;
         let info = handle.candidate_info();
@@ -75,11 +74,11 @@ impl ClosingGates {
         let stop_timeout =
             if reason == EndReason::Resigned { drain_timeout } else { drain_timeout.max(info.ttl) };
         // After this wait, the command has exited or is being killed.
-        let _ = timeout(stop_timeout, self.wait_closed(|kind| kind == GateKind::Command)).await;
+        let _ = timeout(stop_timeout, self.wait_closed(|kind| kind == ActivityKind::Command)).await;
 
         loop {
             let left = drain_timeout.saturating_sub(waited()).max(CLOSE_GRACE_PERIOD);
-            if timeout(left, self.wait_closed(|kind| kind != GateKind::LapsedStatusFile)).await.is_ok() {
+            if timeout(left, self.wait_closed(|kind| kind != ActivityKind::LapsedStatusFile)).await.is_ok() {
                 // If the deadline in the status file has passed, the worker that reads the file has stopped.
                 // So wait only briefly.
                 if timeout(CLOSE_GRACE_PERIOD, self.wait_closed(|_| true)).await.is_ok() {
@@ -106,9 +105,9 @@ impl ClosingGates {
         tracing::info!(%election, waited_ms = whole_ms(waited()), "no longer stuck: the leadership has ended");
     }
 
-    /// Drives the shutdown of all gates (command, status file, Kubernetes objects). Returns once every gate
+    /// Drives the shutdown of all activities. Returns once every activity
     /// that `is_awaited` selects has closed.
-    async fn wait_closed(&mut self, is_awaited: fn(GateKind) -> bool) {
+    async fn wait_closed(&mut self, is_awaited: fn(ActivityKind) -> bool) {
         poll_fn(|context| {
             self.0.retain_mut(|(_, closed)| closed.as_mut().poll(context).is_pending());
             if self.0.iter().any(|(kind, _)| is_awaited(*kind)) { Poll::Pending } else { Poll::Ready(()) }
@@ -118,21 +117,21 @@ impl ClosingGates {
 
     /// Whether processes of the command may have escaped the kill.
     fn may_have_surviving_processes(&self) -> bool {
-        self.0.iter().any(|(kind, _)| *kind == GateKind::Command) && !processes::can_kill_descendants()
+        self.0.iter().any(|(kind, _)| *kind == ActivityKind::Command) && !processes::can_kill_descendants()
     }
 }
 
-/// The likely cause and the remedy if a gate of this kind does not close.
-fn stuck_cause(kind: GateKind) -> &'static str {
+/// The likely cause and the remedy if an activity of this kind does not close.
+fn stuck_cause(kind: ActivityKind) -> &'static str {
     match kind {
-        GateKind::Command => {
+        ActivityKind::Command => {
             "processes of the command have not exited: check the file systems and devices that they use"
         }
-        GateKind::StatusFile => "writing statusFile hangs: put it on a local file system, such as /run",
-        GateKind::LapsedStatusFile => {
+        ActivityKind::StatusFile => "writing statusFile hangs: put it on a local file system, such as /run",
+        ActivityKind::LapsedStatusFile => {
             "writing statusFile hangs or fails: put it on a local file system with free space, such as /run"
         }
-        GateKind::Kubernetes => "updating Kubernetes objects hangs: restart this candidate",
+        ActivityKind::Kubernetes => "updating Kubernetes objects hangs: restart this candidate",
     }
 }
 

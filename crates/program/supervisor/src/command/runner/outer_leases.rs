@@ -42,7 +42,7 @@ impl OuterLeases {
         )
     }
 
-    /// Whether an outer lease has this [label](crate::gate::LeaseName::label), with any term.
+    /// Whether an outer lease has this [label](crate::command::LeaseName::label), with any term.
     #[must_use]
     pub fn has_label(&self, label: &str) -> bool {
         self.0.iter().any(|lease| lease.split(':').next() == Some(label))

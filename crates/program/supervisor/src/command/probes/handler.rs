@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 
 use super::manifest::{Action, Hook, HttpGet};
 use super::{grpc, http, unknown};
-use crate::gate::helper::{HelperError, HelperRunner};
+use crate::command::helper::{HelperError, HelperRunner};
 
 /// How many times a `postStart` request is retried while its connection is refused. The kubelet sends the
 /// request late enough for a fast server to be listening, and the retries have the same effect.
@@ -55,11 +55,11 @@ impl ProbeResult {
 }
 
 /// Runs probes and hooks for the work of one term, or for the worker of a sidecar.
-pub(in crate::gate) struct ProbeRunner {
-    pub(in crate::gate) election: String,
+pub(in crate::command) struct ProbeRunner {
+    pub(in crate::command) election: String,
     /// The default host, for actions that do not specify a host.
-    pub(in crate::gate) host: String,
-    pub(in crate::gate) helpers: HelperRunner,
+    pub(in crate::command) host: String,
+    pub(in crate::command) helpers: HelperRunner,
 }
 
 impl ProbeRunner {
@@ -80,7 +80,7 @@ impl ProbeRunner {
     }
 
     /// Runs a hook without a timeout. For an HTTP hook, any response counts as success.
-    pub(in crate::gate) async fn hook(&self, Hook { action, .. }: &Hook) -> Result<(), String> {
+    pub(in crate::command) async fn hook(&self, Hook { action, .. }: &Hook) -> Result<(), String> {
         match action {
             _ if unknown::value(action).is_some() => Ok(()),
             Action::Exec(command) => self.helpers.run(command).await.map_err(|error| error.to_string()),

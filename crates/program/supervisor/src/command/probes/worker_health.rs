@@ -14,10 +14,10 @@ use tokio::sync::oneshot;
 use super::ProbeFailure;
 use super::handler::{ProbeResult, ProbeRunner};
 use super::health::{EarlyCheckMode, HealthCheck};
-use crate::gate::children::{ChildStarter, Children};
-use crate::gate::helper::HelperRunner;
-use crate::gate::runner::Backoffs;
-use crate::gate::thread;
+use crate::activity::thread;
+use crate::command::children::{ChildStarter, Children};
+use crate::command::helper::HelperRunner;
+use crate::command::runner::Backoffs;
 use crate::guardian::CommandSpec;
 
 /// The longest time between two checks of an unhealthy worker. Kept short, because the election may have no

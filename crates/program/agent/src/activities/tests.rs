@@ -9,15 +9,15 @@ use tokio::sync::oneshot;
 use super::*;
 
 /// Closes when the other end of `done` says so.
-struct SlowGate {
+struct SlowActivity {
     name: &'static str,
     calls: Arc<Mutex<Vec<String>>>,
     done: Option<oneshot::Receiver<()>>,
 }
 
-impl Gate for SlowGate {
-    fn kind(&self) -> GateKind {
-        GateKind::StatusFile
+impl Activity for SlowActivity {
+    fn kind(&self) -> ActivityKind {
+        ActivityKind::StatusFile
     }
 
     fn open(&mut self, term: Term) {
@@ -35,27 +35,31 @@ fn is_ready(pending: &mut BoxFuture<()>) -> bool {
     pending.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready()
 }
 
-fn gates_from(gates: Vec<Box<dyn Gate>>) -> Gates {
+fn activities_from(activities: Vec<Box<dyn Activity>>) -> Activities {
     let info = CandidateInfo::example("orders", Duration::from_secs(10));
-    Gates {
+    Activities {
         status_file_promise: None,
-        all: gates,
+        all: activities,
         handle: DriverHandle::new(info, clock::now()).for_work(),
         drain_timeout: Duration::from_secs(30),
     }
 }
 
 #[tokio::test]
-async fn stop_closes_gates_concurrently_and_awaits_all() {
+async fn stop_closes_activities_concurrently_and_awaits_all() {
     let calls = Arc::new(Mutex::new(Vec::new()));
-    let (ends, gates): (Vec<_>, Vec<Box<dyn Gate>>) = ["a", "b"]
+    let (ends, activities): (Vec<_>, Vec<Box<dyn Activity>>) = ["a", "b"]
         .into_iter()
         .map(|name| {
             let (end, done) = oneshot::channel();
-            (end, Box::new(SlowGate { name, calls: Arc::clone(&calls), done: Some(done) }) as Box<dyn Gate>)
+            (
+                end,
+                Box::new(SlowActivity { name, calls: Arc::clone(&calls), done: Some(done) })
+                    as Box<dyn Activity>,
+            )
         })
         .unzip();
-    let mut work = gates_from(gates);
+    let mut work = activities_from(activities);
     work.start(7);
     let mut stopping = work.stop(EndReason::Lost);
     assert_eq!(*calls.lock().unwrap(), ["a opens 7", "b opens 7", "a closes Lost", "b closes Lost"]);
@@ -67,8 +71,8 @@ async fn stop_closes_gates_concurrently_and_awaits_all() {
 }
 
 #[tokio::test]
-async fn stop_without_gates_completes_immediately() {
-    let mut work = gates_from(Vec::new());
+async fn stop_without_activities_completes_immediately() {
+    let mut work = activities_from(Vec::new());
     work.start(7);
     assert!(is_ready(&mut work.stop(EndReason::Resigned)));
 }

@@ -10,8 +10,8 @@ use quorate_work_contract::{Claim, StopDecision};
 use tokio::sync::{mpsc, oneshot};
 
 use super::kill_deadline::KillDeadline;
-use super::{ElectionLink, GateCommand, Report};
-use crate::gate::kill_timer::KillTimer;
+use super::{ElectionLink, Report, Transition};
+use crate::command::kill_timer::KillTimer;
 
 /// The time from the hard deadline to the end of the lease, divided by this number, is how long killed
 /// processes may survive before an error is logged. That is early enough to precede the timer that kills this
@@ -67,7 +67,7 @@ impl Lease {
     /// is killed.
     pub(super) fn check_soft_deadline(
         &mut self,
-        gate_commands: &mut mpsc::Receiver<GateCommand>,
+        transitions: &mut mpsc::Receiver<Transition>,
         now: Now,
     ) -> Option<(EndReason, KillDeadline)> {
         match self.link.leadership().seal_past_soft_deadline(now) {
@@ -76,8 +76,8 @@ impl Lease {
             // The election has given up the lease. Use the reason from its `Close` if that is queued, but do
             // not wait for it.
             StopDecision::GivenUp => {
-                if let Ok(gate_command) = gate_commands.try_recv() {
-                    return self.apply_command(Some(gate_command));
+                if let Ok(transition) = transitions.try_recv() {
+                    return self.apply_transition(Some(transition));
                 }
             }
         }
@@ -86,18 +86,18 @@ impl Lease {
 
     /// Handles an `Open` or `Close` message from the election. If the work must stop, returns the reason and
     /// the kill deadline.
-    pub(super) fn apply_command(
+    pub(super) fn apply_transition(
         &mut self,
-        gate_command: Option<GateCommand>,
+        transition: Option<Transition>,
     ) -> Option<(EndReason, KillDeadline)> {
         let now = clock::now().at;
-        match gate_command {
-            Some(GateCommand::Close(reason, done)) => {
+        match transition {
+            Some(Transition::Close(reason, done)) => {
                 self.close_confirmations.push(done);
                 Some((reason, KillDeadline::for_end_reason(reason, &self.claim, now, self.drain_timeout)))
             }
             // Cannot happen: the election always sends `Close` before the next `Open`.
-            Some(GateCommand::Open(_)) => None,
+            Some(Transition::Open(_)) => None,
             // The election has ended without waiting for the work to stop, so kill the work at once.
             None => Some((
                 EndReason::Resigned,

@@ -1,5 +1,4 @@
-//! Starts dedicated threads for gates (leader-only activities), so that a gate keeps running if the
-//! election's task hangs.
+//! Starts dedicated threads for activities, so that an activity keeps running if the election's task hangs.
 
 use std::io;
 use std::sync::mpsc;

@@ -9,8 +9,8 @@ use quorate_work_contract::Watchdog;
 use serde::{Deserialize, Serialize};
 
 use super::{Backoffs, OnConflict, Report, RoleHooks};
-use crate::gate::health::{EarlyCheckMode, HealthCheck};
-use crate::gate::lifecycle::Lifecycle;
+use crate::command::health::{EarlyCheckMode, HealthCheck};
+use crate::command::lifecycle::Lifecycle;
 use crate::guardian::{CommandSpec, Isolation};
 
 /// The placeholder for the election's name in the command and the health URL of a set.
@@ -227,7 +227,7 @@ impl CommandPlan {
     }
 }
 
-pub(in crate::gate) fn set_environment(command: &mut Command, environment: &Environment) {
+pub(in crate::command) fn set_environment(command: &mut Command, environment: &Environment) {
     for (name, value) in environment {
         match value {
             Some(value) => command.env(name, value),

@@ -24,7 +24,7 @@ use super::Leadership;
 use crate::guardian::DeadlineSender;
 
 /// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_supervisor::gate::fence";
+const LOG_TARGET: &str = "quorate_supervisor::command::fence";
 
 thread_local! {
     /// The timer of a candidate without a command. Its election and its watchdog run on one thread, and both

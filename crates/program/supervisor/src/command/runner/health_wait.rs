@@ -9,7 +9,7 @@ use quorate_proto::Term;
 use quorate_work_contract::WorkState;
 
 use super::Report;
-use crate::gate::health::{EarlyCheckMode, HealthCheck};
+use crate::command::health::{EarlyCheckMode, HealthCheck};
 
 /// Whether the current run of the command waits for its health check.
 #[derive(Default)]
