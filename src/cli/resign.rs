@@ -153,7 +153,7 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
     }
     warn_of_leaderless(std::slice::from_ref(&report), arguments);
     if let Some(host) = host {
-        host::print_other_leaders(&host, report.agent())?;
+        host::print_other_leaders(&host, report.address())?;
     }
 
     Ok(Exit::Success)

@@ -12,7 +12,8 @@ use crate::cli::{Exit, block_on};
 
 pub(super) fn resign_all(host: &Host, arguments: &ResignArguments) -> anyhow::Result<Exit> {
     let ResignArguments { stand_back, output: format, .. } = *arguments;
-    let resigning = resign::resign_all(host, stand_back, |agent, event| print_event(agent, event, format));
+    let resigning =
+        resign::resign_all(host, stand_back, |address, event| print_event(address, event, format));
     let report = match block_on(resigning)? {
         Ok(report) => report,
         Err(error) => return Ok(output::fail(&error, Exit::Failed)),
@@ -21,7 +22,7 @@ pub(super) fn resign_all(host: &Host, arguments: &ResignArguments) -> anyhow::Re
         OutputFormat::Json => output::print_json(&report)?,
         OutputFormat::Text => print_report(&report, stand_back)?,
     }
-    warn_of_leaderless(&report.agents, arguments);
+    warn_of_leaderless(&report.candidates, arguments);
     print_remaining_leaders(
         &report.left,
         "the process started after the request, or --for has expired. Run the command again with a longer --for",
@@ -29,36 +30,36 @@ pub(super) fn resign_all(host: &Host, arguments: &ResignArguments) -> anyhow::Re
     Ok(if report.left.is_empty() { Exit::Success } else { Exit::Failed })
 }
 
-/// Prints the elections that this host still leads, ignoring the candidate at the address `resigned_agent`.
-pub(super) fn print_other_leaders(host: &Host, resigned_agent: &str) -> anyhow::Result<()> {
+/// Prints the elections that this host still leads, ignoring the candidate at the address `resigned`.
+pub(super) fn print_other_leaders(host: &Host, resigned: &str) -> anyhow::Result<()> {
     // The handover has succeeded, also if the other candidates cannot be listed.
-    if let Ok(left) = block_on(resign::survey(host, &[resigned_agent]))? {
+    if let Ok(left) = block_on(resign::survey(host, &[resigned]))? {
         print_remaining_leaders(&left, "`quorate resign --all` hands over everything");
     }
     Ok(())
 }
 
-fn print_event(agent: &str, event: ResignEvent<'_>, format: OutputFormat) -> io::Result<()> {
+fn print_event(address: &str, event: ResignEvent<'_>, format: OutputFormat) -> io::Result<()> {
     match event {
-        ResignEvent::Waiting => output::print_error(&format!("{agent}: {WAITING_MESSAGE}")),
-        ResignEvent::Stopping(explanation) => output::print_error(&format!("{agent}: {explanation}")),
+        ResignEvent::Waiting => output::print_error(&format!("{address}: {WAITING_MESSAGE}")),
+        ResignEvent::Stopping(explanation) => output::print_error(&format!("{address}: {explanation}")),
         ResignEvent::Resigned { .. } if format == OutputFormat::Json => {}
-        ResignEvent::Resigned { explanation, .. } => output::print(&format!("{agent}: {explanation}\n"))?,
+        ResignEvent::Resigned { explanation, .. } => output::print(&format!("{address}: {explanation}\n"))?,
     }
     Ok(())
 }
 
-fn print_report(HostReport { agents, left }: &HostReport, cooldown: Duration) -> io::Result<()> {
-    for report in agents {
+fn print_report(HostReport { candidates, left }: &HostReport, cooldown: Duration) -> io::Result<()> {
+    for report in candidates {
         let subject = match report {
             ResignReport::One(report) => format!("election {}", report.election),
-            ResignReport::Several(report) => format!("the elections at {}", report.agent),
+            ResignReport::Several(report) => format!("the elections at {}", report.address),
         };
         for line in format_report(report).lines() {
             output::print(&format!("{subject}: {line}\n"))?;
         }
     }
-    match (left.is_empty(), agents.is_empty()) {
+    match (left.is_empty(), candidates.is_empty()) {
         (true, true) => output::print(
             "no quorate process runs on this host; one in a container with its own network is not seen from here\n",
         ),

@@ -64,10 +64,10 @@ impl ResignReport {
 
     /// The candidate's address.
     #[must_use]
-    pub fn agent(&self) -> &str {
+    pub fn address(&self) -> &str {
         match self {
-            Self::One(report) => &report.agent,
-            Self::Several(report) => &report.agent,
+            Self::One(report) => &report.address,
+            Self::Several(report) => &report.address,
         }
     }
 }
@@ -92,14 +92,16 @@ pub async fn resign(
 }
 
 async fn resign_candidate(
-    FoundCandidate { agent, status }: &FoundCandidate,
+    FoundCandidate { client, status }: &FoundCandidate,
     named_elections: &[String],
     campaign_delay: Duration,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<ResignReport, ResignError> {
     if status.is_election_set() {
-        set::resign(agent, status, named_elections, campaign_delay, progress).await.map(ResignReport::Several)
+        set::resign(client, status, named_elections, campaign_delay, progress)
+            .await
+            .map(ResignReport::Several)
     } else {
-        single::resign(agent, status, campaign_delay, progress).await.map(ResignReport::One)
+        single::resign(client, status, campaign_delay, progress).await.map(ResignReport::One)
     }
 }

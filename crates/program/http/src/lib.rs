@@ -3,8 +3,8 @@
 //!
 //! This crate has no routes, and knows nothing about elections.
 
-pub mod agent_discovery;
 #[cfg(feature = "kubernetes")]
 pub mod api_server;
+pub mod candidate_discovery;
 pub mod client;
 pub mod server;

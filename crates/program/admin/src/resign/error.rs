@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use quorate_config::ConfigError;
 use quorate_host::files::FileError;
-use quorate_http::agent_discovery::UNIX_SOCKET_TABLE_PATH;
+use quorate_http::candidate_discovery::UNIX_SOCKET_TABLE_PATH;
 
 const TOKEN_REMEDY: &str =
     "give the path of a file that holds the token of the candidate's http.resignTokenFile";
@@ -65,10 +65,10 @@ pub enum ResignError {
     /// More than one candidate matches the target.
     #[error(
         "several quorate processes run on this host ({}); name one by {}, or give --all",
-        agents.join(", "),
+        candidates.join(", "),
         if *is_one_election { "--address" } else { "--election or --address" }
     )]
-    SeveralCandidates { agents: Vec<String>, is_one_election: bool },
+    SeveralCandidates { candidates: Vec<String>, is_one_election: bool },
     /// The kernel's list of sockets cannot be read.
     #[error(
         "cannot list the quorate processes on this host: {UNIX_SOCKET_TABLE_PATH}: {0}; mount /proc, or give each --address"

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::iter;
 
 use futures_util::future::join_all;
-use quorate_http::agent_discovery::{self, PortChoice};
+use quorate_http::candidate_discovery::{self, PortChoice};
 use quorate_runtime::printable;
 
 use super::candidate_client::CandidateClient;
@@ -14,7 +14,7 @@ use super::target::{CandidateFilter, ResignTarget};
 use crate::wording::abbreviate_names;
 
 pub(super) struct FoundCandidate {
-    pub(super) agent: CandidateClient,
+    pub(super) client: CandidateClient,
     /// The candidate's response to `/status`.
     pub(super) status: CandidateStatus,
 }
@@ -23,7 +23,7 @@ impl FoundCandidate {
     /// The candidate's elections and address, for messages.
     pub(super) fn label(&self) -> String {
         let elections = Some(format_election_names(&self.status)).filter(|names| !names.is_empty());
-        format!("{} at {}", elections.as_deref().unwrap_or("the agent"), self.agent.address)
+        format!("{} at {}", elections.as_deref().unwrap_or("the agent"), self.client.address)
     }
 }
 
@@ -40,8 +40,8 @@ impl CandidateFilter {
 ///
 /// If no candidate matches the target, or more than one does.
 pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<FoundCandidate, ResignError> {
-    let ResignTarget { agent, criteria, named_elections, may_use_fallback_port } = target;
-    let expected = identify_candidate(agent, &criteria).await;
+    let ResignTarget { client, criteria, named_elections, may_use_fallback_port } = target;
+    let expected = identify_candidate(client, &criteria).await;
     let mut others = Vec::new();
     if may_use_fallback_port {
         others = discover(PortChoice::Fallback, &criteria).await;
@@ -62,14 +62,14 @@ pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<F
     match named_elections.iter().find(|name| !known.contains(name.as_str())) {
         None => Ok(found),
         Some(name) => {
-            Err(ResignError::UnknownElection { address: found.agent.address, election: printable(name) })
+            Err(ResignError::UnknownElection { address: found.client.address, election: printable(name) })
         }
     }
 }
 
 /// Returns the candidates of this host that advertise their address and match `criteria`.
 async fn discover(choice: PortChoice, criteria: &CandidateFilter) -> Vec<FoundCandidate> {
-    let addresses = agent_discovery::discover_agents(choice).unwrap_or_default();
+    let addresses = candidate_discovery::discover_candidates(choice).unwrap_or_default();
     // Send the token only to the configured address, because any process can advertise an address.
     let requests = addresses
         .iter()
@@ -79,14 +79,14 @@ async fn discover(choice: PortChoice, criteria: &CandidateFilter) -> Vec<FoundCa
 
 /// Reads the status of a candidate, and fails unless the candidate matches `criteria`.
 async fn identify_candidate(
-    agent: CandidateClient,
+    client: CandidateClient,
     criteria: &CandidateFilter,
 ) -> Result<FoundCandidate, ResignError> {
-    let status = agent.status().await?;
+    let status = client.status().await?;
     if criteria.accepts(&status) {
-        Ok(FoundCandidate { agent, status })
+        Ok(FoundCandidate { client, status })
     } else {
-        Err(mismatch_error(agent, &status, criteria))
+        Err(mismatch_error(client, &status, criteria))
     }
 }
 
@@ -106,14 +106,14 @@ fn choose_candidate(
     match <[FoundCandidate; 1]>::try_from(found) {
         Ok([only]) => Ok(only),
         Err(found) => Err(ResignError::SeveralCandidates {
-            agents: found.iter().map(FoundCandidate::label).collect(),
+            candidates: found.iter().map(FoundCandidate::label).collect(),
             is_one_election,
         }),
     }
 }
 
 fn mismatch_error(
-    agent: CandidateClient,
+    client: CandidateClient,
     status: &CandidateStatus,
     criteria: &CandidateFilter,
 ) -> ResignError {
@@ -122,7 +122,7 @@ fn mismatch_error(
     let election = (!names.is_empty()).then(|| format!("election {}", abbreviate_names(&names)));
     let identity = identity.as_ref().map(|name| format!("identity {name}"));
     ResignError::CandidateMismatch {
-        address: agent.address,
+        address: client.address,
         elections: format_election_names(status),
         identity: printable(&status.identity),
         criteria: election.into_iter().chain(identity).collect::<Vec<_>>().join(" and the "),

@@ -9,7 +9,7 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate_http::agent_discovery::{self, PortChoice};
+use quorate_http::candidate_discovery::{self, PortChoice};
 use quorate_runtime::printable;
 use serde::Serialize;
 
@@ -23,7 +23,8 @@ use super::{ResignEvent, ResignReport, resign_candidate};
 #[derive(Debug, Serialize)]
 pub struct HostReport {
     /// The reports of the candidates that have resigned.
-    pub agents: Vec<ResignReport>,
+    #[serde(rename = "agents")]
+    pub candidates: Vec<ResignReport>,
     /// The state of the host afterwards, with the candidates that have not resigned.
     #[serde(flatten)]
     pub left: HostSurvey,
@@ -43,7 +44,8 @@ pub struct HostSurvey {
 #[derive(Debug, Serialize)]
 pub struct StillLeading {
     /// The candidate's address.
-    pub agent: String,
+    #[serde(rename = "agent")]
+    pub address: String,
     /// The names of the elections that the candidate leads, escaped for printing.
     pub elections: Vec<String>,
 }
@@ -52,7 +54,8 @@ pub struct StillLeading {
 #[derive(Debug, Serialize)]
 pub struct CandidateFailure {
     /// The candidate's address.
-    pub agent: String,
+    #[serde(rename = "agent")]
+    pub address: String,
     /// The error message.
     pub error: String,
 }
@@ -81,31 +84,31 @@ pub async fn resign_all(
         let label = found.label();
         let mut progress = |event: ResignEvent<'_>| (progress.borrow_mut())(&label, event);
         let report = resign_candidate(found, &[], campaign_delay, &mut progress).await;
-        classify_result(&found.agent, report).await
+        classify_result(&found.client, report).await
     };
 
     let (found, mut failures) = read_candidates(host, &[]).await?;
     let (leaders, standbys): (Vec<_>, Vec<_>) =
         found.iter().partition(|one| one.status.led_elections().next().is_some());
 
-    let mut agents = Vec::new();
+    let mut candidates = Vec::new();
     // Ask the standbys first. Otherwise a standby of this host could take over, and start its work for a
     // moment.
     for group in [standbys, leaders] {
         for outcome in join_all(group.into_iter().map(&resign_one)).await.into_iter().flatten() {
             match outcome {
-                Ok(report) => agents.push(report),
+                Ok(report) => candidates.push(report),
                 Err(failure) => failures.push(failure),
             }
         }
     }
 
     // Check again: a service may have restarted meanwhile, or a short `campaign_delay` may have expired.
-    let failed: Vec<_> = failures.iter().map(|failure| failure.agent.as_str()).collect();
+    let failed: Vec<_> = failures.iter().map(|failure| failure.address.as_str()).collect();
     let mut left =
         if campaign_delay.is_zero() { HostSurvey::default() } else { survey(host, &failed).await? };
     left.failures.append(&mut failures);
-    Ok(HostReport { agents, left })
+    Ok(HostReport { candidates, left })
 }
 
 /// Reads what the candidates of the host lead, except those at the addresses `skipped`.
@@ -115,8 +118,8 @@ pub async fn resign_all(
 /// If the candidates cannot be listed.
 pub async fn survey(host: &Host, skipped: &[&str]) -> Result<HostSurvey, ResignError> {
     let (found, failures) = read_candidates(host, skipped).await?;
-    let leading = found.into_iter().map(|FoundCandidate { agent, status }| StillLeading {
-        agent: agent.address,
+    let leading = found.into_iter().map(|FoundCandidate { client, status }| StillLeading {
+        address: client.address,
         elections: status.led_elections().map(printable).collect(),
     });
     Ok(HostSurvey { still_leading: leading.filter(|one| !one.elections.is_empty()).collect(), failures })
@@ -126,23 +129,25 @@ async fn read_candidates(
     host: &Host,
     skipped: &[&str],
 ) -> Result<(Vec<FoundCandidate>, Vec<CandidateFailure>), ResignError> {
-    let mut agents = BTreeMap::new();
+    let mut candidates = BTreeMap::new();
     for choice in [PortChoice::Configured, PortChoice::Fallback] {
-        for address in agent_discovery::discover_agents(choice).map_err(ResignError::CandidateDiscovery)? {
-            agents.insert(address.to_string(), CandidateClient::new(address.to_string(), None));
+        for address in
+            candidate_discovery::discover_candidates(choice).map_err(ResignError::CandidateDiscovery)?
+        {
+            candidates.insert(address.to_string(), CandidateClient::new(address.to_string(), None));
         }
     }
-    agents.extend(host.configured.iter().map(|agent| (agent.address.clone(), agent.clone())));
-    agents.retain(|address, _| !skipped.contains(&address.as_str()));
+    candidates.extend(host.configured.iter().map(|client| (client.address.clone(), client.clone())));
+    candidates.retain(|address, _| !skipped.contains(&address.as_str()));
 
-    let read = async |agent: CandidateClient| {
-        let status = classify_result(&agent, agent.status().await).await?;
-        Some(status.map(|status| FoundCandidate { agent, status }))
+    let read = async |client: CandidateClient| {
+        let status = classify_result(&client, client.status().await).await?;
+        Some(status.map(|status| FoundCandidate { client, status }))
     };
 
     let mut found = Vec::new();
     let mut failures = Vec::new();
-    for outcome in join_all(agents.into_values().map(read)).await.into_iter().flatten() {
+    for outcome in join_all(candidates.into_values().map(read)).await.into_iter().flatten() {
         match outcome {
             Ok(one) => found.push(one),
             Err(failure) => failures.push(failure),
@@ -154,14 +159,14 @@ async fn read_candidates(
 /// Converts an error to an [`CandidateFailure`]. Returns `None` if no candidate is at the address, which is
 /// normal because a job may exit at any time.
 async fn classify_result<T>(
-    agent: &CandidateClient,
+    client: &CandidateClient,
     result: Result<T, ResignError>,
 ) -> Option<Result<T, CandidateFailure>> {
-    let address = &agent.address;
+    let address = &client.address;
     let error = match result {
         Ok(value) => return Some(Ok(value)),
         Err(ResignError::NotACandidate { .. }) => return None,
-        Err(ResignError::Unreachable { .. }) if agent.is_gone().await => return None,
+        Err(ResignError::Unreachable { .. }) if client.is_gone().await => return None,
         Err(ResignError::Unreachable { cause, .. }) => {
             format!(
                 "the process at {address} does not answer ({cause}), and may still lead; stop its service"
@@ -172,5 +177,5 @@ async fn classify_result<T>(
         }
         Err(error) => format!("the process at {address} has not resigned: {error}"),
     };
-    Some(Err(CandidateFailure { agent: address.clone(), error }))
+    Some(Err(CandidateFailure { address: address.clone(), error }))
 }

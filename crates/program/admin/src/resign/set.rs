@@ -27,7 +27,8 @@ const MAX_NAMES_PER_REQUEST: usize = 20;
 #[serde(rename_all = "camelCase")]
 pub struct SetResignReport {
     /// The candidate's address.
-    pub agent: String,
+    #[serde(rename = "agent")]
+    pub address: String,
     /// The elections that the candidate led.
     pub elections: Vec<Handover>,
     /// The time from the request until every election had a new leader; null if an election has no leader
@@ -49,7 +50,7 @@ pub struct Handover {
 }
 
 pub(super) async fn resign(
-    agent: &CandidateClient,
+    client: &CandidateClient,
     status: &CandidateStatus,
     named_elections: &[String],
     campaign_delay: Duration,
@@ -68,13 +69,13 @@ pub(super) async fn resign(
     } else {
         named_elections.chunks(MAX_NAMES_PER_REQUEST).collect()
     };
-    let responses = requests.into_iter().map(|names| agent.resign(campaign_delay, names));
+    let responses = requests.into_iter().map(|names| client.resign(campaign_delay, names));
     for ResignResponse { outcome, explanation, .. } in
         with_progress_notice(try_join_all(responses), progress).await?
     {
         match outcome {
             ResignOutcome::Refused => {
-                return Err(ResignError::Refused { address: agent.address.clone(), explanation });
+                return Err(ResignError::Refused { address: client.address.clone(), explanation });
             }
             ResignOutcome::Done => {
                 progress(ResignEvent::Resigned { election: None, explanation: &explanation })?;
@@ -83,8 +84,8 @@ pub(super) async fn resign(
         }
     }
 
-    wait_until_stopped(agent, &led).await?;
-    let mut leaders = wait_for_next_leaders(agent, &led).await;
+    wait_until_stopped(client, &led).await?;
+    let mut leaders = wait_for_next_leaders(client, &led).await;
     let handover = |(name, released): (&str, u64)| Handover {
         election: name.to_owned(),
         released,
@@ -95,8 +96,8 @@ pub(super) async fn resign(
     let is_done = elections.iter().all(|election| election.leader.is_some());
     let took_ms = is_done.then(|| whole_ms(clock::now().at.observer_elapsed(requested_at)));
     let unled = elections.iter().filter(|one| one.leader.is_none()).map(|one| one.election.as_str());
-    let leaderless = leaderless_elections(agent, unled.collect()).await;
-    Ok(SetResignReport { agent: agent.address.clone(), elections, took_ms, leaderless })
+    let leaderless = leaderless_elections(client, unled.collect()).await;
+    Ok(SetResignReport { address: client.address.clone(), elections, took_ms, leaderless })
 }
 
 /// The terms of the elections that the candidate leads, limited to `named_elections` unless that is empty.

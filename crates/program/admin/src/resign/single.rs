@@ -21,7 +21,8 @@ use super::waiting::{
 #[serde(rename_all = "camelCase")]
 pub struct SingleResignReport {
     /// The candidate's address.
-    pub agent: String,
+    #[serde(rename = "agent")]
+    pub address: String,
     /// The election's name.
     pub election: String,
     /// The term that was released; null if the candidate did not lead.
@@ -37,7 +38,7 @@ pub struct SingleResignReport {
 }
 
 pub(super) async fn resign(
-    agent: &CandidateClient,
+    client: &CandidateClient,
     status: &CandidateStatus,
     campaign_delay: Duration,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
@@ -47,37 +48,37 @@ pub(super) async fn resign(
 
     let requested_at = clock::now().at;
     let ResignResponse { outcome, explanation, term } =
-        with_progress_notice(agent.resign(campaign_delay, &[]), progress).await?;
+        with_progress_notice(client.resign(campaign_delay, &[]), progress).await?;
     let terms: TermsByElection<'_> = term.or(status.term).map(|term| (name, term)).into_iter().collect();
 
     match outcome {
         ResignOutcome::Refused => {
-            return Err(ResignError::Refused { address: agent.address.clone(), explanation });
+            return Err(ResignError::Refused { address: client.address.clone(), explanation });
         }
         ResignOutcome::Done => {
             progress(ResignEvent::Resigned { election: Some(&election), explanation: &explanation })?;
         }
         ResignOutcome::Stopping => {
             progress(ResignEvent::Stopping(&explanation))?;
-            wait_until_stopped(agent, &terms).await?;
+            wait_until_stopped(client, &terms).await?;
         }
     }
 
     let leader = match term {
-        Some(_) => wait_for_next_leaders(agent, &terms).await.remove(name),
+        Some(_) => wait_for_next_leaders(client, &terms).await.remove(name),
         // The candidate did not lead, so there is no successor to wait for. Report the current leader.
-        None => agent.status().await.ok().and_then(|status| status.leader),
+        None => client.status().await.ok().and_then(|status| status.leader),
     };
     let took_ms = term.and(leader.as_ref()).map(|_| whole_ms(clock::now().at.observer_elapsed(requested_at)));
     let unled = (leader.is_none() && !campaign_delay.is_zero()).then_some(name);
 
     Ok(SingleResignReport {
-        agent: agent.address.clone(),
+        address: client.address.clone(),
         election,
         released: term,
         stand_back_ms: whole_ms(campaign_delay),
         leader,
         took_ms,
-        leaderless: leaderless_elections(agent, unled.into_iter().collect()).await,
+        leaderless: leaderless_elections(client, unled.into_iter().collect()).await,
     })
 }

@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 
 use hyper::header::HeaderValue;
 use quorate_config::{
-    Environment, Flags, Http, LIST_SEPARATOR, LocalAgentConfig, election_names, keys, load_local_agent,
+    Environment, Flags, Http, LIST_SEPARATOR, LocalCandidateConfig, election_names, keys,
+    load_local_candidate,
 };
 use quorate_host::files;
-use quorate_http::agent_discovery::connectable_address;
+use quorate_http::candidate_discovery::connectable_address;
 
 use super::candidate_client::CandidateClient;
 use super::error::TargetError;
@@ -23,7 +24,7 @@ pub(super) struct CandidateFilter {
 /// The candidate to ask, and the bearer token to send.
 pub struct ResignTarget {
     /// The candidate at the expected address.
-    pub(super) agent: CandidateClient,
+    pub(super) client: CandidateClient,
     pub(super) criteria: CandidateFilter,
     /// The elections that the command line names.
     pub(super) named_elections: BTreeSet<String>,
@@ -56,7 +57,7 @@ impl ResignTarget {
     /// Widens a [local](Self::local) target to all candidates of this host.
     #[must_use]
     pub fn host(&self) -> Host {
-        Host { configured: Some(self.agent.clone()) }
+        Host { configured: Some(self.client.clone()) }
     }
 
     /// Whether the command line or the configuration gives the candidate's port.
@@ -72,9 +73,9 @@ impl ResignTarget {
     /// If a name or the token is invalid.
     pub fn at(address: String, elections: &[String], token_file: Option<&Path>) -> Result<Self, TargetError> {
         let named_elections = named_elections(elections)?;
-        let agent = CandidateClient::new(address, token_file.map(bearer).transpose()?);
+        let client = CandidateClient::new(address, token_file.map(bearer).transpose()?);
         let criteria = CandidateFilter { elections: named_elections.clone(), identity: None };
-        Ok(Self { agent, criteria, named_elections, may_use_fallback_port: false })
+        Ok(Self { client, criteria, named_elections, may_use_fallback_port: false })
     }
 
     /// The candidate of this host, as the configuration file and the environment describe it. `elections` and
@@ -92,13 +93,13 @@ impl ResignTarget {
         let given = (!elections.is_empty()).then(|| elections.join(LIST_SEPARATOR));
         let values = keys::find("election").zip(given).into_iter().collect();
         let flags = Flags { file: config_file, values, ..Flags::default() };
-        let LocalAgentConfig { http, elections, identity } =
-            load_local_agent(&flags, &Environment::for_this_process())?;
+        let LocalCandidateConfig { http, elections, identity } =
+            load_local_candidate(&flags, &Environment::for_this_process())?;
         let address = local_candidate_address(&http).ok_or(TargetError::UnknownPort)?;
         let bearer = token_file.or(http.resign_token_file.as_deref()).map(bearer).transpose()?;
         let criteria = CandidateFilter { elections, identity };
         Ok(Self {
-            agent: CandidateClient::new(address, bearer),
+            client: CandidateClient::new(address, bearer),
             criteria,
             named_elections,
             may_use_fallback_port: !http.is_listen_given,

@@ -51,7 +51,7 @@ pub(super) async fn with_progress_notice<T>(
 ///
 /// If the work does not stop within [`WORK_STOP_TIMEOUT`], or the candidate runs but does not respond.
 pub(super) async fn wait_until_stopped(
-    agent: &CandidateClient,
+    client: &CandidateClient,
     terms: &TermsByElection<'_>,
 ) -> Result<(), ResignError> {
     let is_led = |(name, status): (&str, &CandidateStatus)| {
@@ -60,27 +60,27 @@ pub(super) async fn wait_until_stopped(
     let polling = async {
         let mut failures = 0;
         while failures < MAX_FAILED_POLLS {
-            match agent.status().await {
+            match client.status().await {
                 Ok(status) if status.elections().any(is_led) => failures = 0,
-                Err(_) if !agent.is_gone().await => failures += 1,
+                Err(_) if !client.is_gone().await => failures += 1,
                 Ok(_) | Err(_) => return Ok(()),
             }
             sleep(POLL_INTERVAL).await;
         }
-        Err(ResignError::StoppedResponding { address: agent.address.clone() })
+        Err(ResignError::StoppedResponding { address: client.address.clone() })
     };
     timeout(WORK_STOP_TIMEOUT, polling).await.map_err(|_| ResignError::WorkNotStopped)?
 }
 
 /// Polls the candidate for a limited time, and returns the successors that it has seen, by election.
 pub(super) async fn wait_for_next_leaders(
-    agent: &CandidateClient,
+    client: &CandidateClient,
     terms: &TermsByElection<'_>,
 ) -> BTreeMap<String, SeenLeader> {
     let begun = clock::now().at;
     let mut leaders = BTreeMap::new();
     // Stop polling if the candidate does not respond: it has exited at the end of its leadership.
-    while let Ok(status) = agent.status().await {
+    while let Ok(status) = client.status().await {
         for (name, election) in status.elections() {
             let is_later = |leader: &&SeenLeader| terms.get(name).is_some_and(|&term| leader.term > term);
             leaders.extend(
@@ -98,11 +98,11 @@ pub(super) async fn wait_for_next_leaders(
 
 /// Those of the `names` for which the candidate sees neither a leader nor a pause. Empty if the candidate has
 /// exited, as a job does.
-pub(super) async fn leaderless_elections(agent: &CandidateClient, names: BTreeSet<&str>) -> Vec<String> {
+pub(super) async fn leaderless_elections(client: &CandidateClient, names: BTreeSet<&str>) -> Vec<String> {
     if names.is_empty() {
         return Vec::new();
     }
-    let status = agent.status().await.unwrap_or_default();
+    let status = client.status().await.unwrap_or_default();
     let resigned = status.elections().filter(|(name, _)| names.contains(name));
     resigned
         .filter(|(_, one)| one.leader.is_none() && one.pause.is_none())

@@ -11,7 +11,7 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use quorate_config::once::JOB_NAME_VARIABLE;
 use quorate_config::{Config, Watchdog, service_flags};
-use quorate_http::agent_discovery::connectable_address;
+use quorate_http::candidate_discovery::connectable_address;
 use quorate_proto::LeasePolicy;
 use quorate_steering::WorkPolicy;
 use quorate_supervisor::command::health::HealthCheck;

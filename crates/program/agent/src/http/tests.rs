@@ -26,7 +26,7 @@ const MARGINS: Margins = Margins { stop_grace: Duration::from_secs(4), fence_mar
 const VALIDITY_AFTER_SOFT: Duration = Duration::from_secs(6);
 const SHORT_DELAY: Duration = Duration::from_millis(50);
 
-struct Agent {
+struct TestServer {
     handle: DriverHandle,
     address: SocketAddr,
     serving: JoinHandle<io::Result<()>>,
@@ -35,7 +35,7 @@ struct Agent {
     _election: ElectionTask,
 }
 
-impl Agent {
+impl TestServer {
     fn start() -> Self {
         Self::start_with(Readiness::Candidate)
     }
@@ -121,11 +121,11 @@ impl Watcher {
 
 #[tokio::test]
 async fn leaderz_succeeds_only_before_soft_deadline() {
-    let agent = Agent::start();
-    assert_eq!(agent.code("/leaderz").await, 503);
+    let server = TestServer::start();
+    assert_eq!(server.code("/leaderz").await, 503);
 
-    agent.lead_for(TTL);
-    let (code, response) = agent.send_request("GET /leaderz").await;
+    server.lead_for(TTL);
+    let (code, response) = server.send_request("GET /leaderz").await;
     assert_eq!(code, 200);
     assert!(
         response.contains("quorate-term: 7\r\n") && response.contains("quorate-leader: me\r\n"),
@@ -136,108 +136,108 @@ async fn leaderz_succeeds_only_before_soft_deadline() {
         "the one that answers, not the one that asks: {response}"
     );
 
-    agent.lead_for(VALIDITY_AFTER_SOFT + SHORT_DELAY);
-    let claim = agent.handle.claim().unwrap();
+    server.lead_for(VALIDITY_AFTER_SOFT + SHORT_DELAY);
+    let claim = server.handle.claim().unwrap();
     while clock::now().at.is_before(claim.soft) {
         tokio::task::yield_now().await;
     }
-    let (code, response) = agent.send_request("GET /leaderz").await;
+    let (code, response) = server.send_request("GET /leaderz").await;
     assert_eq!(code, 503, "in jeopardy");
     assert!(
         !response.contains("quorate-validity-ms: 0\r\n"),
         "still valid, but no longer to begin something: {response}"
     );
 
-    agent.lead_for(SHORT_DELAY);
-    let claim = agent.handle.claim().unwrap();
+    server.lead_for(SHORT_DELAY);
+    let claim = server.handle.claim().unwrap();
     while clock::now().at.is_before(claim.until) {
         tokio::task::yield_now().await;
     }
-    let (code, response) = agent.send_request("GET /leaderz").await;
+    let (code, response) = server.send_request("GET /leaderz").await;
     assert_eq!(code, 503);
     assert!(response.contains("quorate-validity-ms: 0\r\n"), "{response}");
-    assert!(agent.send_request("GET /status").await.1.contains(r#""role":"standby""#));
+    assert!(server.send_request("GET /status").await.1.contains(r#""role":"standby""#));
 }
 
 #[tokio::test]
 async fn livez_ignores_voters_and_fails_past_hard_deadline() {
-    let agent = Agent::start();
-    assert_eq!(agent.code("/livez").await, 200, "no voter has ever answered");
-    agent.lead_for(MARGINS.fence_margin);
-    assert_eq!(agent.code("/livez").await, 503, "past hard");
-    agent.handle.withdraw(clock::now(), EndReason::Lapsed);
-    assert_eq!(agent.code("/livez").await, 200);
+    let server = TestServer::start();
+    assert_eq!(server.code("/livez").await, 200, "no voter has ever answered");
+    server.lead_for(MARGINS.fence_margin);
+    assert_eq!(server.code("/livez").await, 503, "past hard");
+    server.handle.withdraw(clock::now(), EndReason::Lapsed);
+    assert_eq!(server.code("/livez").await, 200);
 }
 
 #[tokio::test]
 async fn readyz_succeeds_from_first_quorum_until_drain() {
-    let agent = Agent::start();
-    agent.set_reachable(&[0], true);
-    assert_eq!(agent.code("/readyz").await, 503, "one of three");
-    agent.set_reachable(&[2], true);
-    assert_eq!(agent.code("/readyz").await, 200);
-    agent.set_reachable(&[0, 1, 2], false);
-    assert_eq!(agent.code("/readyz").await, 200, "voters lost later do not take it away");
-    assert_eq!(agent.code("/readyz?role=leader").await, 503);
-    assert_eq!(agent.code("/readyz?role=standby").await, 200);
-    agent.lead_for(TTL);
-    assert_eq!(agent.code("/readyz?role=leader").await, 200);
-    assert_eq!(agent.code("/readyz?role=standby").await, 503);
-    assert_eq!(agent.code("/readyz?role=any").await, 200);
-    assert_eq!(agent.code("/readyz?role=boss").await, 400);
-    agent.handle.for_work().drain();
-    assert_eq!(agent.code("/readyz").await, 503);
+    let server = TestServer::start();
+    server.set_reachable(&[0], true);
+    assert_eq!(server.code("/readyz").await, 503, "one of three");
+    server.set_reachable(&[2], true);
+    assert_eq!(server.code("/readyz").await, 200);
+    server.set_reachable(&[0, 1, 2], false);
+    assert_eq!(server.code("/readyz").await, 200, "voters lost later do not take it away");
+    assert_eq!(server.code("/readyz?role=leader").await, 503);
+    assert_eq!(server.code("/readyz?role=standby").await, 200);
+    server.lead_for(TTL);
+    assert_eq!(server.code("/readyz?role=leader").await, 200);
+    assert_eq!(server.code("/readyz?role=standby").await, 503);
+    assert_eq!(server.code("/readyz?role=any").await, 200);
+    assert_eq!(server.code("/readyz?role=boss").await, 400);
+    server.handle.for_work().drain();
+    assert_eq!(server.code("/readyz").await, 503);
 }
 
 #[tokio::test]
 async fn readyz_names_role_term_and_quorum() {
-    let agent = Agent::start();
+    let server = TestServer::start();
     let body =
-        async || agent.send_request("GET /readyz").await.1.split_once("\r\n\r\n").unwrap().1.to_owned();
+        async || server.send_request("GET /readyz").await.1.split_once("\r\n\r\n").unwrap().1.to_owned();
     assert_eq!(
         body().await,
         "not able to take part (standing by; no leader is known; no quorum: 0 of 3 voters respond)\n"
     );
-    agent.set_reachable(&[0, 1], true);
+    server.set_reachable(&[0, 1], true);
     assert_eq!(body().await, "standing by; no leader is known; quorum: 2 of 3 voters respond\n");
-    agent.lead_for(TTL);
-    let term = agent.handle.term(clock::now().at).unwrap();
+    server.lead_for(TTL);
+    let term = server.handle.term(clock::now().at).unwrap();
     assert_eq!(body().await, format!("leading term {term}; quorum: 2 of 3 voters respond\n"));
-    agent.handle.withdraw(clock::now(), EndReason::Lost);
-    agent.set_reachable(&[1], false);
+    server.handle.withdraw(clock::now(), EndReason::Lost);
+    server.set_reachable(&[1], false);
     assert_eq!(body().await, "standing by; no leader is known; no quorum: 1 of 3 voters respond\n");
 }
 
 #[tokio::test]
 async fn readyz_waits_for_stable_command_run() {
-    let agent = Agent::start();
-    agent.handle.for_work().report(WorkEvent::CommandExpected);
-    agent.set_reachable(&[0, 1, 2], true);
-    assert_eq!(agent.code("/readyz").await, 503, "nobody has run it");
-    assert_eq!(agent.code("/readyz?role=standby").await, 200);
-    agent.lead_for(TTL);
-    assert_eq!(agent.code("/readyz").await, 503, "it may crash at once");
-    agent.handle.withdraw(clock::now(), EndReason::Resigned);
-    agent.lead_since(Duration::from_secs(4));
-    assert_eq!(agent.code("/readyz").await, 200);
-    agent.handle.withdraw(clock::now(), EndReason::Resigned);
-    assert_eq!(agent.code("/readyz").await, 200, "once is enough");
+    let server = TestServer::start();
+    server.handle.for_work().report(WorkEvent::CommandExpected);
+    server.set_reachable(&[0, 1, 2], true);
+    assert_eq!(server.code("/readyz").await, 503, "nobody has run it");
+    assert_eq!(server.code("/readyz?role=standby").await, 200);
+    server.lead_for(TTL);
+    assert_eq!(server.code("/readyz").await, 503, "it may crash at once");
+    server.handle.withdraw(clock::now(), EndReason::Resigned);
+    server.lead_since(Duration::from_secs(4));
+    assert_eq!(server.code("/readyz").await, 200);
+    server.handle.withdraw(clock::now(), EndReason::Resigned);
+    assert_eq!(server.code("/readyz").await, 200, "once is enough");
 }
 
 #[test]
 fn leader_with_unready_work_is_not_ready_while_it_wins_or_loses() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let agent = runtime.block_on(async { Agent::start() });
-    agent.handle.for_work().report(WorkEvent::CommandExpected);
+    let server = runtime.block_on(async { TestServer::start() });
+    server.handle.for_work().report(WorkEvent::CommandExpected);
     std::thread::scope(|scope| {
         let probes = scope.spawn(|| {
             for _ in 0..500 {
-                assert_eq!(runtime.block_on(agent.code("/readyz?role=leader")), 503);
+                assert_eq!(runtime.block_on(server.code("/readyz?role=leader")), 503);
             }
         });
         while !probes.is_finished() {
-            agent.lead_for(TTL);
-            agent.handle.withdraw(clock::now(), EndReason::Resigned);
+            server.lead_for(TTL);
+            server.handle.withdraw(clock::now(), EndReason::Resigned);
         }
     });
 }
@@ -245,10 +245,10 @@ fn leader_with_unready_work_is_not_ready_while_it_wins_or_loses() {
 #[test]
 fn each_response_describes_one_instant_while_election_changes() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let agent = runtime.block_on(async { Agent::start() });
-    agent.handle.for_work().report(WorkEvent::CommandExpected);
-    agent.set_reachable(&[0], true);
-    let get = |path: &str| runtime.block_on(agent.send_request(&format!("GET {path}"))).1;
+    let server = runtime.block_on(async { TestServer::start() });
+    server.handle.for_work().report(WorkEvent::CommandExpected);
+    server.set_reachable(&[0], true);
+    let get = |path: &str| runtime.block_on(server.send_request(&format!("GET {path}"))).1;
     std::thread::scope(|scope| {
         let requests = scope.spawn(|| {
             for _ in 0..300 {
@@ -260,73 +260,73 @@ fn each_response_describes_one_instant_while_election_changes() {
             }
         });
         while !requests.is_finished() {
-            agent.set_reachable(&[1], true);
-            agent.lead_for(WAIT_TIMEOUT);
-            agent.set_reachable(&[1], false);
-            agent.handle.withdraw(clock::now(), EndReason::Resigned);
+            server.set_reachable(&[1], true);
+            server.lead_for(WAIT_TIMEOUT);
+            server.set_reachable(&[1], false);
+            server.handle.withdraw(clock::now(), EndReason::Resigned);
         }
     });
 }
 
 #[tokio::test]
 async fn readyz_follows_leadership_in_leader_mode() {
-    let agent = Agent::start_with(Readiness::Leader);
-    agent.set_reachable(&[0, 1, 2], true);
-    assert_eq!(agent.code("/readyz").await, 503);
-    assert_eq!(agent.code("/readyz?role=any").await, 200);
-    agent.lead_for(TTL);
-    assert_eq!(agent.code("/readyz").await, 200);
+    let server = TestServer::start_with(Readiness::Leader);
+    server.set_reachable(&[0, 1, 2], true);
+    assert_eq!(server.code("/readyz").await, 503);
+    assert_eq!(server.code("/readyz?role=any").await, 200);
+    server.lead_for(TTL);
+    assert_eq!(server.code("/readyz").await, 200);
 }
 
 #[tokio::test]
 async fn watch_streams_ordered_events_including_jeopardy() {
-    let agent = Agent::start();
-    let mut watcher = agent.watch().await;
+    let server = TestServer::start();
+    let mut watcher = server.watch().await;
     let (event, data) = watcher.next().await;
     assert_eq!((event.as_str(), &data["leader"]), ("leader-changed", &serde_json::Value::Null));
-    agent.lead_for(VALIDITY_AFTER_SOFT + SHORT_DELAY);
+    server.lead_for(VALIDITY_AFTER_SOFT + SHORT_DELAY);
     let (event, data) = watcher.next().await;
     assert_eq!((event.as_str(), &data["term"], &data["reason"]), ("elected", &7.into(), &"vacant".into()));
     assert_eq!(data["leader"]["identity"], "me");
-    let claim = agent.handle.claim().unwrap();
+    let claim = server.handle.claim().unwrap();
     assert_eq!(watcher.next().await.0, "jeopardy");
     let now = clock::now().at;
     assert!(!now.is_before(claim.soft) && now.is_before(claim.hard), "told while there is time to stop");
     let now = clock::now();
-    agent.handle.extended(now, now.at.plus(TTL));
+    server.handle.extended(now, now.at.plus(TTL));
     assert_eq!(watcher.next().await.0, "safe");
-    agent.handle.withdraw(clock::now(), EndReason::Resigned);
+    server.handle.withdraw(clock::now(), EndReason::Resigned);
     let (event, data) = watcher.next().await;
     assert_eq!((event.as_str(), &data["reason"]), ("released", &"resigned".into()));
-    let (event, _) = agent.watch().await.next().await;
+    let (event, _) = server.watch().await.next().await;
     assert_eq!(event, "leader-changed", "a new watcher is told what is so now");
 }
 
 #[tokio::test]
 async fn watchers_and_idle_connections_do_not_block_shutdown() {
-    let agent = Agent::start();
-    let mut watcher = agent.watch().await;
+    let server = TestServer::start();
+    let mut watcher = server.watch().await;
     watcher.next().await;
-    let _idle = TcpStream::connect(agent.address).await.unwrap();
-    agent.closing.cancel();
+    let _idle = TcpStream::connect(server.address).await.unwrap();
+    server.closing.cancel();
     // By itself, the idle connection would last for more than a minute.
-    timeout(Duration::from_secs(5), agent.serving).await.unwrap().unwrap().unwrap();
+    timeout(Duration::from_secs(5), server.serving).await.unwrap().unwrap().unwrap();
 }
 
 #[tokio::test]
 async fn invalid_requests_get_explanatory_errors() {
-    let agent = Agent::start();
-    let (code, response) = agent.send_request("GET /leader").await;
+    let server = TestServer::start();
+    let (code, response) = server.send_request("GET /leader").await;
     assert!(code == 404 && response.contains("/leaderz"), "{response}");
-    let (code, response) = agent.send_request("POST /leaderz").await;
+    let (code, response) = server.send_request("POST /leaderz").await;
     assert!(code == 405 && response.contains("use GET"), "{response}");
-    let (code, response) = agent.send_request("GET /verify?term=x").await;
+    let (code, response) = server.send_request("GET /verify?term=x").await;
     assert!(code == 400 && response.contains("/verify?term=N"), "{response}");
-    let (code, response) = agent.send_request("GET /verify?term=7").await;
+    let (code, response) = server.send_request("GET /verify?term=7").await;
     assert!(code == 503 && response.contains("unknown"), "nobody runs this election: {response}");
     let long = format!("GET /{}", "x".repeat(20_000));
-    assert!((414..=431).contains(&agent.send_request(&long).await.0));
-    let (code, response) = agent.send_request("GET /metrics").await;
+    assert!((414..=431).contains(&server.send_request(&long).await.0));
+    let (code, response) = server.send_request("GET /metrics").await;
     assert!(code == 200 && response.contains("quorate_build_info"), "{response}");
 }
 
@@ -339,23 +339,23 @@ async fn bind_error_names_address_and_config_key() {
 
 #[tokio::test]
 async fn stalled_watcher_does_not_block_election() {
-    let agent = Agent::start();
-    let _stuck = agent.watch().await;
-    let mut reader = agent.watch().await;
+    let server = TestServer::start();
+    let _stuck = server.watch().await;
+    let mut reader = server.watch().await;
     reader.next().await;
     for _ in 0..10_000 {
-        agent.handle.elected(clock::now(), 7, clock::now().at.plus(TTL), ElectionReason::Vacant);
-        agent.handle.withdraw(clock::now(), EndReason::Lost);
+        server.handle.elected(clock::now(), 7, clock::now().at.plus(TTL), ElectionReason::Vacant);
+        server.handle.withdraw(clock::now(), EndReason::Lost);
     }
     // The watcher that could not keep up, because this test gave it no time, was cut off.
-    assert_eq!(agent.code("/leaderz").await, 503);
+    assert_eq!(server.code("/leaderz").await, 503);
 }
 
 #[tokio::test]
 async fn head_and_options_return_same_status_as_get() {
-    let agent = Agent::start_with(Readiness::Leader);
+    let server = TestServer::start_with(Readiness::Leader);
     let send_request = async |request: &str| {
-        let mut stream = TcpStream::connect(agent.address).await.unwrap();
+        let mut stream = TcpStream::connect(server.address).await.unwrap();
         stream.write_all(format!("{request}\r\n\r\n").as_bytes()).await.unwrap();
         let mut response = String::new();
         timeout(WAIT_TIMEOUT, stream.read_to_string(&mut response)).await.unwrap().unwrap();
@@ -379,7 +379,7 @@ async fn head_and_options_return_same_status_as_get() {
         assert_eq!(response.split(' ').nth(1), Some("503"), "{request}: {response}");
     }
 
-    agent.lead_for(TTL);
+    server.lead_for(TTL);
     for request in requests {
         let response = send_request(request).await;
         assert_eq!(response.split(' ').nth(1), Some("200"), "{request}: {response}");
@@ -401,21 +401,21 @@ async fn head_and_options_return_same_status_as_get() {
 
 #[tokio::test]
 async fn root_serves_html_or_json_with_readyz_status() {
-    let agent = Agent::start();
+    let server = TestServer::start();
     let program = async || {
-        let (code, response) = agent.send_request("GET /").await;
+        let (code, response) = server.send_request("GET /").await;
         (code, response.split_once("\r\n\r\n").unwrap().1.to_owned())
     };
     assert_eq!(program().await, (503, r#"{"name":""}"#.to_owned()), "no quorum yet");
-    agent.set_reachable(&[0, 1], true);
+    server.set_reachable(&[0, 1], true);
     assert_eq!(program().await, (200, r#"{"name":""}"#.to_owned()));
-    agent.lead_for(TTL);
+    server.lead_for(TTL);
     assert_eq!(program().await, (200, r#"{"name":"me"}"#.to_owned()));
-    agent.lead_for(VALIDITY_AFTER_SOFT);
+    server.lead_for(VALIDITY_AFTER_SOFT);
     assert_eq!(program().await, (200, r#"{"name":""}"#.to_owned()), "work must not begin any more");
-    let (code, page) = agent.send_request("GET / HTTP/1.1\r\naccept: text/html,*/*;q=0.8\r\nx: ").await;
+    let (code, page) = server.send_request("GET / HTTP/1.1\r\naccept: text/html,*/*;q=0.8\r\nx: ").await;
     assert!(code == 200 && page.contains("<!doctype html>"), "{page}");
     assert!(page.contains("content-security-policy: default-src 'none'; "), "{page}");
-    assert_eq!(agent.code("/?role=boss").await, 400);
-    assert_eq!(agent.code("/healthz").await, agent.code("/livez").await);
+    assert_eq!(server.code("/?role=boss").await, 400);
+    assert_eq!(server.code("/healthz").await, server.code("/livez").await);
 }

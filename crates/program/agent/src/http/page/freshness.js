@@ -3,7 +3,7 @@
 // Everything on the page is drawn from the result.
 
 const INTERVAL_MS = 1000;
-// A suspended agent keeps connections open without a response.
+// A suspended process keeps connections open without a response.
 const TIMEOUT_MS = 5000;
 // After a slower answer, the page says for `SLOW_NOTE_MS` that it may lag behind.
 const SLOW_MS = 2000;

@@ -22,7 +22,7 @@ pub enum PortChoice {
 }
 
 impl PortChoice {
-    /// The prefix of the socket's name. The prefixes differ, so that [`discover_agents`] can tell them apart.
+    /// The prefix of the socket's name. The prefixes differ, so that [`discover_candidates`] can tell them apart.
     fn prefix(self) -> &'static str {
         match self {
             Self::Configured => "quorate-configured/",
@@ -45,7 +45,7 @@ pub fn advertise(address: SocketAddr, choice: PortChoice) -> Option<UnixDatagram
 /// # Errors
 ///
 /// If [`UNIX_SOCKET_TABLE_PATH`] cannot be read.
-pub fn discover_agents(choice: PortChoice) -> io::Result<Vec<SocketAddr>> {
+pub fn discover_candidates(choice: PortChoice) -> io::Result<Vec<SocketAddr>> {
     // Read bytes instead of a string, because other programs' socket names need not be valid UTF-8.
     let table = fs::read(UNIX_SOCKET_TABLE_PATH)?;
     let table = String::from_utf8_lossy(&table);
