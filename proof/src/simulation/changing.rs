@@ -308,7 +308,7 @@ impl Simulation {
         let plan = &mut change.plans[number];
         let step = command.change().step();
         let progress = match step {
-            ChangeStep::Looking | ChangeStep::Claiming | ChangeStep::Marking => Progress::NotMarked,
+            ChangeStep::Looking | ChangeStep::MarkingFirst | ChangeStep::Marking => Progress::NotMarked,
             ChangeStep::Raising => Progress::Marked,
             ChangeStep::Waiting { .. } | ChangeStep::Finishing => Progress::Raised,
             ChangeStep::Done => Progress::Done,

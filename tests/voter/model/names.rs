@@ -27,8 +27,8 @@ impl ServerAndModel {
         let before = self.name;
         let stored = self.fixture.field(":voter");
         self.set_voter_name(if stored == "a" { "b" } else { "a" });
-        let claim = Some(VoterRenameRequest { ttl: TTL });
-        let options = PollOptions { claim, ..PollOptions::default() };
+        let rename = Some(VoterRenameRequest { ttl: TTL });
+        let options = PollOptions { rename, ..PollOptions::default() };
         let proposal = (step.selector != 9).then_some(step.term.into());
         let scope = if step.selector == 8 { self.other_voters_scope.clone() } else { self.scopes[0].clone() };
         let response =

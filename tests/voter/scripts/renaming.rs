@@ -21,10 +21,10 @@ fn backdate(fixture: &VoterFixture, field: &str, word: usize, by_us: u64) {
     }
 }
 
-/// A period passes. Returns whether the voter then answers a claim for the name `b`.
+/// A period passes. Returns whether the voter then answers a rename for the name `b`.
 async fn is_renamed(fixture: &VoterFixture, scope: &Scope) -> bool {
     backdate(fixture, ":idle", 0, PERIOD_US);
-    let options = PollOptions { claim: Some(VoterRenameRequest { ttl: TTL }), ..PollOptions::default() };
+    let options = PollOptions { rename: Some(VoterRenameRequest { ttl: TTL }), ..PollOptions::default() };
     let poll = Operation::Observe { proposal: Some(7), options };
     let reply = fixture.voter.send_request(&scope.at("b"), &poll.into(), HOLDER_JSON, TEST_TIMEOUT).await;
     assert_ne!(reply.response, VoterResponse::Silent, "{:?}", reply.error);

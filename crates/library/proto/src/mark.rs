@@ -54,7 +54,7 @@ pub struct PollOptions {
     /// `high_water` has stayed unchanged for this long.
     pub unchanged: Option<Duration>,
     /// Asks a voter that stores another voter's name to take the name in the caller's configuration.
-    pub claim: Option<VoterRenameRequest>,
+    pub rename: Option<VoterRenameRequest>,
     /// Asks a voter with a floor to store this sighting, unless it has one of newer data.
     pub sighting: Option<Sighting>,
     /// The caller's TTL, if another voter knows of newer data than the caller sees at this voter. The process

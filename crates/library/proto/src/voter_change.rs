@@ -45,7 +45,7 @@ pub enum ChangeStep {
     Looking,
     /// The change writes the former and the present list of voters to the first voter, which excludes
     /// competing changes.
-    Claiming,
+    MarkingFirst,
     /// The change writes the former and the present list to all voters, and reads their terms
     /// (protocol.md §11, rule C5).
     Marking,
@@ -158,7 +158,7 @@ impl VoterChange {
         if self.step == ChangeStep::Looking {
             let version = self.list.version();
             match version.stage {
-                ListStage::Former => self.enter_step(version.next(), ChangeStep::Claiming),
+                ListStage::Former => self.enter_step(version.next(), ChangeStep::MarkingFirst),
                 ListStage::Both => self.enter_step(version, ChangeStep::Marking),
                 ListStage::Present => self.enter_step(version, ChangeStep::Finishing),
             }
@@ -181,7 +181,7 @@ impl VoterChange {
         let asked = match self.step {
             ChangeStep::Waiting { .. } | ChangeStep::Done => VoterSet::EMPTY,
             ChangeStep::Looking => self.required_voters(),
-            ChangeStep::Claiming | ChangeStep::Marking | ChangeStep::Raising => {
+            ChangeStep::MarkingFirst | ChangeStep::Marking | ChangeStep::Raising => {
                 self.required_voters().without(self.completed_voters)
             }
             ChangeStep::Finishing => self.live_voters().without(self.completed_voters),
@@ -277,7 +277,7 @@ impl VoterChange {
             || self.settings.planted.has(Bug::MajorityMarked) && self.list.is_quorum(self.completed_voters);
 
         match self.step {
-            ChangeStep::Claiming if has_obstacle(ChangeObstacle::ConfigMismatch) => {
+            ChangeStep::MarkingFirst if has_obstacle(ChangeObstacle::ConfigMismatch) => {
                 let before = ListVersion { number: version.number - 1, stage: ListStage::Former };
                 (self.list, self.step) = (self.list.at(before), ChangeStep::Looking);
             }
@@ -286,7 +286,7 @@ impl VoterChange {
             ChangeStep::Raising if has_obstacle(ChangeObstacle::NoFloor) => {
                 self.enter_step(version, ChangeStep::Marking);
             }
-            ChangeStep::Claiming if is_complete => self.enter_step(version, ChangeStep::Marking),
+            ChangeStep::MarkingFirst if is_complete => self.enter_step(version, ChangeStep::Marking),
             ChangeStep::Marking if is_complete => {
                 (self.step, self.completed_voters) = (ChangeStep::Raising, VoterSet::EMPTY);
             }
@@ -312,7 +312,7 @@ impl VoterChange {
     /// been shut down.
     fn required_voters(&self) -> VoterSet {
         match self.step {
-            ChangeStep::Claiming => [self.settings.first].into_iter().collect(),
+            ChangeStep::MarkingFirst => [self.settings.first].into_iter().collect(),
             ChangeStep::Waiting { .. } | ChangeStep::Done => VoterSet::EMPTY,
             _ => self.live_voters().intersection(self.list.active_voters()),
         }

@@ -288,7 +288,7 @@ impl Steering {
             self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.entries, now));
         let led = self.local.candidate.leads;
         let has_changed = self.local.refresh(&self.entries, declines_share_of_elections, is_failing, now);
-        // Readers tell a crashed leader by a newer status that claims the lease, too.
+        // Readers tell a crashed leader by a newer status of another leader.
         let has_new_role = self.local.candidate.leads != led && self.has_rival();
         let has_taken_over = has_new_role && self.leads_after_expiry(now);
         let has_stepped_down = has_new_role && led == Some(true);

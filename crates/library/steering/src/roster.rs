@@ -197,13 +197,13 @@ impl CandidateStatus {
         Some(Duration::from_millis(self.kept_ms?).saturating_sub(left))
     }
 
-    /// Whether a status of this `age` is overdue. `latest_claim` is the age of the newest status that claims
-    /// the lease.
-    fn is_overdue(&self, age: Duration, latest_claim: Option<Duration>) -> bool {
+    /// Whether a status of this `age` is overdue. `newest_leader_age` is the age of the newest status that
+    /// says that its candidate leads.
+    fn is_overdue(&self, age: Duration, newest_leader_age: Option<Duration>) -> bool {
         // A leader that hands over says so, and one that has lost its lease writes at once, unless it has crashed.
         let is_replaced = self.leads == Some(true)
             && self.unable.is_none()
-            && latest_claim.is_some_and(|other| other < age);
+            && newest_leader_age.is_some_and(|other| other < age);
         let interval = Duration::from_millis(self.kept_ms.unwrap_or_default()) / NOTE_TTL_INTERVALS;
         age > WRITE_GRACE + if is_replaced { Duration::ZERO } else { interval }
     }
@@ -245,10 +245,10 @@ impl Roster {
         known.sort_by(|(a, _), (b, _)| (&a.id, b.heartbeat).cmp(&(&b.id, a.heartbeat)));
         known.dedup_by(|(later, _), (first, _)| later.id == first.id);
         let leaders = known.iter().filter(|(one, _)| one.leads == Some(true));
-        let latest_claim = leaders.filter_map(|(one, ends)| one.age(ends.observer_elapsed(now))).min();
+        let newest_leader_age = leaders.filter_map(|(one, ends)| one.age(ends.observer_elapsed(now))).min();
         for (one, ends) in &mut known {
             let age = one.age(ends.observer_elapsed(now));
-            one.silent_ms = age.filter(|age| one.is_overdue(*age, latest_claim)).map(whole_ms);
+            one.silent_ms = age.filter(|age| one.is_overdue(*age, newest_leader_age)).map(whole_ms);
         }
         self.0 = known.into();
     }
@@ -350,8 +350,8 @@ mod tests {
     }
 
     #[test]
-    fn older_claim_is_silent_unless_it_announces_a_handover() {
-        let claim = |id: &str, kept: u64, age: u64, unable: Option<&str>| {
+    fn older_leader_status_is_silent_unless_it_announces_a_handover() {
+        let status = |id: &str, kept: u64, age: u64, unable: Option<&str>| {
             let (id, unable, kept_ms) = (id.to_owned(), unable.map(str::to_owned), Some(1000 * kept));
             let status =
                 CandidateStatus { id, unable, kept_ms, leads: Some(true), ..CandidateStatus::default() };
@@ -359,9 +359,9 @@ mod tests {
         };
         // The successor's TTL is shorter, so its status expires first.
         let notes = vec![
-            claim("crashed", 30, 9, None),
-            claim("draining", 30, 6, Some("it is handing over")),
-            claim("successor", 15, 3, None),
+            status("crashed", 30, 9, None),
+            status("draining", 30, 6, Some("it is handing over")),
+            status("successor", 15, 3, None),
         ];
         let silent = candidates_by_priority(&[notes]).into_iter().filter(|one| one.silent_ms.is_some());
         assert_eq!(silent.map(|one| one.id).collect::<Vec<_>>(), ["crashed"]);

@@ -121,16 +121,16 @@ impl LeadershipLog {
     }
 
     /// Returns what is now known about the leadership `leadership`, and whether its candidate's latest
-    /// response still claimed that term.
+    /// response still reported that term as its own.
     pub(super) fn refresh_term(&self, leadership: ObservedTerm) -> (ObservedTerm, bool) {
         let is_same_term =
             |known: &&ObservedTerm| known.candidate == leadership.candidate && known.term == leadership.term;
         let known = self.observed_terms.iter().find(is_same_term).copied().unwrap_or(leadership);
         let latest = self.latest[leadership.candidate].map(|sample| sample.response);
-        let still_claims = |response: LeaderzResponse| {
+        let still_reports = |response: LeaderzResponse| {
             response.validity > Duration::ZERO && response.term == Some(leadership.term)
         };
-        (known, latest.is_some_and(still_claims))
+        (known, latest.is_some_and(still_reports))
     }
 
     /// The first violation of two promises: at most one leader at any instant, and terms that grow.
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn stopping_leader_is_not_leader_but_still_claims_term() {
+    fn stopping_leader_is_not_leader_but_still_reports_term() {
         let mut leaderships = LeadershipLog::default();
         assert!(leaderships.leader().is_none());
         lead(&mut leaderships, 2, 10, 5, 200);
@@ -213,8 +213,8 @@ mod tests {
         assert_eq!((leadership.candidate, leadership.until.as_millis()), (2, 1_010));
         lead(&mut leaderships, 2, 20, 5, 503);
         assert!(leaderships.leader().is_none());
-        let (leadership, still_claims) = leaderships.refresh_term(leadership);
-        assert!(still_claims);
+        let (leadership, still_reports) = leaderships.refresh_term(leadership);
+        assert!(still_reports);
         assert_eq!(
             (
                 leadership.leader_responses,

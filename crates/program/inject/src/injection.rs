@@ -101,7 +101,7 @@ impl<'a> Injection<'a> {
         if let Some(port) = settings.port
             && workload.pod().has_host_network()
         {
-            self.claim_host_port(workload, port, report);
+            self.reserve_host_port(workload, port, report);
         }
 
         let is_command_new = earlier.as_ref().is_none_or(|earlier| earlier.command != settings.command);
@@ -114,7 +114,7 @@ impl<'a> Injection<'a> {
     }
 
     /// Warns if an earlier workload with `hostNetwork` has the same `--port`.
-    fn claim_host_port(&mut self, workload: &Workload, port: u16, report: &mut Report) {
+    fn reserve_host_port(&mut self, workload: &Workload, port: u16, report: &mut Report) {
         if let Some(other) = self.host_ports.insert(port, workload.to_string()) {
             report.warn(format!(
                 "{other} also has hostNetwork and port {port}, so their pods cannot share a node: inject each with --only \

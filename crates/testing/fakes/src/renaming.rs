@@ -26,10 +26,12 @@ struct Activity {
 }
 
 impl VoterModel {
-    /// Handles the claim of a poll, if it has one.
+    /// Handles the rename of a poll, if it has one.
     pub(super) fn rename_if_idle(&mut self, server: &Server, caller: &Caller<'_>, operation: Operation) {
-        let Operation::Observe { proposal: Some(proposal), options: PollOptions { claim: Some(claim), .. } } =
-            operation
+        let Operation::Observe {
+            proposal: Some(proposal),
+            options: PollOptions { rename: Some(rename), .. },
+        } = operation
         else {
             return;
         };
@@ -37,7 +39,7 @@ impl VoterModel {
             return;
         };
         let age = Duration::from_micros(server.time_us.saturating_sub(memory.instance.time_us));
-        if age >= observer_wait(MAX_TTL) || !memory.has_been_idle(server, claim.ttl, self.planted) {
+        if age >= observer_wait(MAX_TTL) || !memory.has_been_idle(server, rename.ttl, self.planted) {
             return;
         }
         if let Some(binding) = &mut memory.binding {

@@ -99,13 +99,13 @@ impl TrackedElection {
             *since = condition.then(|| since.unwrap_or(now));
             since.is_some_and(|since| now.saturating_sub(since) >= grace_period)
         };
-        let is_unclaimed = has_outlasted_grace(&mut self.free_since, seen == ObservedLeader::Free);
+        let has_stayed_free = has_outlasted_grace(&mut self.free_since, seen == ObservedLeader::Free);
         let is_settled = has_outlasted_grace(&mut self.surplus_since, order == BalanceAction::HandOver)
             && now >= self.keep_adopted_until;
 
         match order {
             BalanceAction::HandOver if !is_settled => BalanceAction::Campaign,
-            BalanceAction::Watch if is_unclaimed => {
+            BalanceAction::Watch if has_stayed_free => {
                 if now >= self.keep_adopted_until {
                     self.adoption_count += 1;
                 }

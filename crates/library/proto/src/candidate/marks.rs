@@ -52,7 +52,7 @@ pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, n
         reads_wait_time: tracked.record().is_none_or(may_learn),
         checks_server_unused: memory_age::needs_unused_server_check(voters, voter),
         unchanged,
-        claim: renaming::rename_request(voters, voter),
+        rename: renaming::rename_request(voters, voter),
         sighting: supersession::sighting_to_store(voters, voter),
         address_check_ttl: supersession::superseded(voters).contains(voter).then_some(voters.timing().ttl),
     }
