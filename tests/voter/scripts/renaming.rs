@@ -21,7 +21,7 @@ fn backdate(fixture: &VoterFixture, field: &str, word: usize, by_us: u64) {
     }
 }
 
-/// A period passes. Returns whether the voter then answers a rename for the name `b`.
+/// A period passes. Returns whether the voter then answers a request to take the name `b`.
 async fn is_renamed(fixture: &VoterFixture, scope: &Scope) -> bool {
     backdate(fixture, ":idle", 0, PERIOD_US);
     let options = PollOptions { rename: Some(VoterRenameRequest { ttl: TTL }), ..PollOptions::default() };

@@ -239,8 +239,7 @@ pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Fi
 /// If the file cannot be read, or has no private key or an encrypted one.
 pub fn read_private_key(path: &Path) -> Result<PrivateKeyDer<'static>, FileError> {
     let bytes = read_pem(path)?;
-    // `BEGIN ENCRYPTED_KEY_MARKER PRIVATE KEY` of PKCS #8, and `Proc-Type: 4,ENCRYPTED_KEY_MARKER` of older
-    // formats.
+    // `BEGIN ENCRYPTED PRIVATE KEY` of PKCS #8, and `Proc-Type: 4,ENCRYPTED` of older formats.
     let is_encrypted = || bytes.windows(ENCRYPTED_KEY_MARKER.len()).any(|word| word == ENCRYPTED_KEY_MARKER);
     PrivateKeyDer::from_pem_slice(&bytes)
         .map_err(|_| if is_encrypted() { FileError::EncryptedKey } else { FileError::NoPrivateKey })

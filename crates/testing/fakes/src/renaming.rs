@@ -26,7 +26,7 @@ struct Activity {
 }
 
 impl VoterModel {
-    /// Handles the rename of a poll, if it has one.
+    /// Handles the rename request of a poll, if it has one.
     pub(super) fn rename_if_idle(&mut self, server: &Server, caller: &Caller<'_>, operation: Operation) {
         let Operation::Observe {
             proposal: Some(proposal),

@@ -113,8 +113,8 @@ impl ChangeClient {
                 break;
             }
         }
-        let surveys = self.latest_responses.iter_mut().zip(self.clients.all());
-        join_all(surveys.map(|(latest_responses, voter)| latest_responses.read(voter, self.timeout))).await;
+        let voters = self.latest_responses.iter_mut().zip(self.clients.all());
+        join_all(voters.map(|(responses, voter)| responses.read(voter, self.timeout))).await;
         refusal::check_stored_data(self)?;
         refusal::check_obstacles(self)
     }
@@ -199,9 +199,10 @@ impl ChangeClient {
 
     /// The voters that could be read at the last poll.
     pub(super) fn surveys(&self) -> impl Iterator<Item = (VoterIndex, &Survey)> + Clone {
-        self.latest_responses.iter().enumerate().filter_map(|(voter, latest_responses)| {
-            Some((voter, latest_responses.survey.as_ref()?.as_ref().ok()?))
-        })
+        self.latest_responses
+            .iter()
+            .enumerate()
+            .filter_map(|(voter, responses)| Some((voter, responses.survey.as_ref()?.as_ref().ok()?)))
     }
 
     /// The voters whose stored list of voters satisfied `predicate` at the last poll.

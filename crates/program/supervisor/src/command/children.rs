@@ -105,7 +105,7 @@ impl Children {
     pub(super) fn reap(&self) -> bool {
         loop {
             match processes::reap() {
-                Reaped::Exited(pid, ended) => self.notify(ended, |exit_waiters| exit_waiters == pid),
+                Reaped::Exited(pid, ended) => self.notify(ended, |awaited| awaited == pid),
                 Reaped::UnknownPid(ended) => {
                     self.notify(ended, processes::is_gone);
                 }
@@ -130,7 +130,7 @@ impl Children {
         tokio::select! {
             _ = self.sigchld.recv() => {}
             Some(read) = exit_code => if let (Some((keeper, _)), Ok(code)) = (self.namespace_keeper.take(), read) {
-                self.notify(ProcessExit { code, signal: None }, |exit_waiters| exit_waiters == keeper);
+                self.notify(ProcessExit { code, signal: None }, |awaited| awaited == keeper);
             },
         }
     }
