@@ -113,7 +113,7 @@ fn conclusion(merged: &[(&Finding, Vec<&str>)], colour_mode: ColourMode) -> Stri
 
 fn severity_style(severity: Severity) -> TextStyle {
     match severity {
-        Severity::Note => TextStyle::None,
+        Severity::Remark => TextStyle::None,
         Severity::Warning => TextStyle::Warn,
         Severity::Failure => TextStyle::Bad,
     }
@@ -136,7 +136,7 @@ fn row(voter: &VoterFacts) -> [String; 9] {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let ms = |ms: Option<f64>| or_dash(ms.map(|ms| format!("{ms:.2} ms")));
     [
-        change::name_with_change_note(&voter.name, voter.part),
+        change::name_with_change_remark(&voter.name, voter.part),
         voter.state.as_str().to_owned(),
         or_dash(
             voter

@@ -35,9 +35,9 @@ fn as_table(listing: &Listing, key_prefix: &str, colour_mode: ColourMode) -> Str
         parts.push(format_locks(listing, colour_mode));
     }
     parts.push(table::voters_table(&listing.voters, colour_mode));
-    let notes = listing.notes_for_people();
-    if !notes.is_empty() {
-        parts.push(notes.join("\n") + "\n");
+    let remarks = listing.remarks_for_people();
+    if !remarks.is_empty() {
+        parts.push(remarks.join("\n") + "\n");
     }
     parts.join("\n")
 }

@@ -7,7 +7,7 @@ use quorate_runtime::{VoterChangeStage, VoterChangeStatus};
 use crate::cli::style::TextStyle;
 
 /// A voter's name for a table, marked if the voter is new or retiring. Another column shows a retired voter.
-pub(in crate::cli) fn name_with_change_note(name: &str, part: ChangeRole) -> String {
+pub(in crate::cli) fn name_with_change_remark(name: &str, part: ChangeRole) -> String {
     match part {
         ChangeRole::New => format!("{name} (new)"),
         ChangeRole::Retiring => format!("{name} (retiring)"),

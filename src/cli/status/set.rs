@@ -72,10 +72,10 @@ pub(super) fn table(set: &SetReport, colour_mode: ColourMode) -> String {
     let Some(first) = set.elections.first() else { return text };
     text.push('\n');
     text.push_str(&table::voters_table(first, colour_mode));
-    if !first.notes_for_people.is_empty() {
+    if !first.remarks_for_people.is_empty() {
         text.push('\n');
-        for note in &first.notes_for_people {
-            let _ = writeln!(text, "{note}");
+        for remark in &first.remarks_for_people {
+            let _ = writeln!(text, "{remark}");
         }
     }
 

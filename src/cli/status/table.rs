@@ -78,10 +78,10 @@ pub(super) fn table(
     text.push_str(
         &colour_mode.table(HEADINGS, report.voter.iter().map(|voter| (voter_style(voter), row(voter)))),
     );
-    if !report.notes_for_people.is_empty() {
+    if !report.remarks_for_people.is_empty() {
         text.push('\n');
-        report.notes_for_people.iter().for_each(|note| {
-            let _ = writeln!(text, "{note}");
+        report.remarks_for_people.iter().for_each(|remark| {
+            let _ = writeln!(text, "{remark}");
         });
     }
 
@@ -263,7 +263,7 @@ pub(super) fn voter_summary(report: &Report) -> String {
 fn row(voter: &VoterReport) -> [String; 8] {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     [
-        change::name_with_change_note(&voter.name, voter.part),
+        change::name_with_change_remark(&voter.name, voter.part),
         voter.address.clone(),
         voter.votes_in_election(),
         if voter.holds_leader { "yes" } else { "-" }.to_owned(),
@@ -280,7 +280,7 @@ pub(super) fn voters_table(report: &Report, colour_mode: ColourMode) -> String {
         let style = if voter.holds_leader { TextStyle::None } else { voter_style(voter) };
         (
             style,
-            [change::name_with_change_note(&voter.name, voter.part), voter.address.clone(), voter.votes()],
+            [change::name_with_change_remark(&voter.name, voter.part), voter.address.clone(), voter.votes()],
         )
     });
     colour_mode.table(["VOTER", "ADDRESS", "VOTES"], rows)

@@ -18,7 +18,7 @@ use super::values::SourcedValue;
 const PRESETS: [(&str, Duration); 3] =
     [("fast", Duration::from_secs(5)), ("lan", DEFAULT_TTL), ("regions", Duration::from_secs(30))];
 
-/// The configured durations. `None` if a problem was noted.
+/// The configured durations. `None` if a problem was recorded.
 pub(super) fn validate(validator: &mut Validator<'_>) -> Option<ElectionTiming> {
     let known = ttl(validator);
     // Without a valid TTL, the other durations are still checked as far as possible.

@@ -1,5 +1,5 @@
-//! Validates single keys. Each method returns the value or default of a key. If the value is wrong, it notes
-//! the problem and returns `None`; the other keys are still validated, so that one run reports every problem.
+//! Validates single keys. Each method returns the value or default of a key. If the value is wrong, it records the
+//! problem and returns `None`; the other keys are still validated, so that one run reports every problem.
 
 use std::io::ErrorKind;
 use std::ops::RangeInclusive;

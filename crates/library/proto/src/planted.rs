@@ -87,8 +87,8 @@ bugs! {
     PromiseEndsWithLeadership,
     /// A leader that is stopping promises more time.
     PromiseWhileStopping,
-    /// The note of a ballot survives a promise, so a restarted process releases within the promised time.
-    NoteSurvivesPromise,
+    /// A stored ballot survives a promise, so a restarted process releases within the promised time.
+    StoredBallotSurvivesPromise,
     /// A grant compares the life of a memory, and not the version.
     VersionNotCompared,
     /// A grant that relies on a release takes a record that is still held.
@@ -117,8 +117,8 @@ bugs! {
     FreeTermCut,
     /// Two candidates count the same time of a memory.
     WaitingCountedTwice,
-    /// Time that may have begun before a version was noted counts for clearing up.
-    NoteCountedAtOnce,
+    /// Time that may have begun before a version was stored counts for clearing up.
+    StoredVersionCountedAtOnce,
     /// No marks: time passes only while a candidate watches.
     NoMarks,
     /// The mark of another host counts.

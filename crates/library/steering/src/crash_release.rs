@@ -30,8 +30,8 @@ pub(crate) struct CrashRelease {
     pub(crate) control: CandidateControl,
 }
 
-/// How long the noted lease may still be valid. `None` if it has expired, so that a release would gain
-/// nothing.
+/// How long the dead leader's lease may still be valid. `None` if it has expired, so that a release would
+/// gain nothing.
 pub(crate) fn lease_left(dead: &NotedBallot, ttl: Duration) -> Option<Duration> {
     ttl.checked_sub(renewed_ago(dead))
 }

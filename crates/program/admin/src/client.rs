@@ -109,8 +109,8 @@ impl AdminClient {
         if prefixes.is_empty() || report.list.is_quorum(report.members) {
             return Ok(report);
         }
-        let concerns_wrong_voter = |note: &String| prefixes.iter().any(|prefix| note.starts_with(prefix));
-        Err(QuorumError::OtherVoters(report.notes.into_iter().filter(concerns_wrong_voter).collect()))
+        let concerns_wrong_voter = |remark: &String| prefixes.iter().any(|prefix| remark.starts_with(prefix));
+        Err(QuorumError::OtherVoters(report.remarks.into_iter().filter(concerns_wrong_voter).collect()))
     }
 
     /// The election names of all slots that `exec --limit` could use, because the voters do not know the

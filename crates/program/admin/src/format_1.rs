@@ -55,7 +55,7 @@ pub(crate) fn check_records(voter: &ExaminedVoter, electorate: &str, findings: &
         survey.owners.iter().filter(|(owner, _)| owner.voters.is_empty() || owner.voters == electorate);
     let elections: Vec<&str> = ours.flat_map(|(_, elections)| elections).map(String::as_str).collect();
     if !elections.is_empty() {
-        findings.note(
+        findings.remark(
             Topic::Format,
             format!("records of format 1 are left of {}", abbreviate_names(&elections)),
             "they keep `quorate change-voters` from running",
@@ -90,7 +90,7 @@ pub(crate) fn check_other_lists(survey: &Survey, electorate: &str, why: &str, fi
         }
 
         if !unused.is_empty() {
-            findings.note(
+            findings.remark(
                 Topic::Electorate,
                 format!(
                     "an earlier version left records of elections with other voters, {}, that nobody holds: {}",

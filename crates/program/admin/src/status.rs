@@ -12,8 +12,8 @@ pub mod fixtures;
 pub(crate) mod groups;
 mod lease_holders;
 pub(crate) mod long_ttl;
-mod notes;
 mod poller;
+mod remarks;
 pub(crate) mod report;
 #[cfg(test)]
 mod tests;

@@ -234,7 +234,7 @@ fn sidecar(parts: &PodParts, record: &mut InjectionRecord, report: &mut Report) 
     parts.sidecar(options(derived, parts.settings, record))
 }
 
-/// The candidate's options: the derived ones that the user has not replaced, and then the user's. Notes in
+/// The candidate's options: the derived ones that the user has not replaced, and then the user's. Marks in
 /// `record` which are derived.
 fn options(mut derived: Options, settings: &Settings, record: &mut InjectionRecord) -> Vec<Value> {
     derived.retain(|(flag, _)| !settings.options.has(flag));

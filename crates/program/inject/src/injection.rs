@@ -77,7 +77,7 @@ impl<'a> Injection<'a> {
         record.store(workload)?;
 
         if record.image.is_some() {
-            report.note(
+            report.remark(
                 "`kubectl set image` keeps this command: if the new image has a different command, run inject again",
             );
         }

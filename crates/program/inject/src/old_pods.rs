@@ -68,7 +68,7 @@ pub(crate) fn check(
     if former.is_some() || before.is_live() {
         report.warn(format!("{difference}: {consequence}"));
     } else {
-        report.note(format!("if it is deployed already, {consequence}"));
+        report.remark(format!("if it is deployed already, {consequence}"));
     }
     Ok(())
 }
@@ -87,7 +87,7 @@ fn remedy(before: &Workload, settings: &Settings, report: &mut Report) -> Option
     Some(match before.kind {
         Kind::Job | Kind::Pod => return None,
         _ if before.is_fully_scaled_down() => {
-            report.note(
+            report.remark(
                 "it is scaled to 0. Terminating pods do not show here, so make sure that they are gone",
             );
             return None;

@@ -44,7 +44,7 @@ pub(crate) fn set(
         workload.object.set_annotation(INJECTED_AT_ZERO_ANNOTATION, "true")?;
         let pods = workload.spec().replica_count();
         if former.is_none() && pods > 1 {
-            report.note(format!(
+            report.remark(format!(
                 "`kubectl rollout undo` would remove the candidate, and all {pods} pods would work at once: go back \
                  with inject --remove"
             ));
@@ -112,7 +112,7 @@ pub(crate) fn warn_of_parallel_work(
         workload.kubectl_arguments()
     );
     match workload.spec().replica_count() {
-        0 => report.note("it stays at 0 replicas, and each pod that you start will work"),
+        0 => report.remark("it stays at 0 replicas, and each pod that you start will work"),
         1 if before.is_fully_scaled_down() || workload.spec().strategy().is_recreate() => {}
         1 => {
             report.warn(format!(
@@ -133,7 +133,7 @@ pub(crate) fn warn_of_parallel_work(
 /// The value of `--replicas`, if this kind of workload has replicas.
 fn applicable_replicas(workload: &Workload, desired: Option<u16>, report: &mut Report) -> Option<Value> {
     if desired.is_some() && !workload.has_replicas() {
-        report.note(format!("--replicas does not apply to a {}", workload.kind));
+        report.remark(format!("--replicas does not apply to a {}", workload.kind));
         return None;
     }
     desired.map(Value::from)

@@ -1,4 +1,4 @@
-//! The changes, notes and warnings that `quorate inject` reports for a workload.
+//! The changes, remarks and warnings that `quorate inject` reports for a workload.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -14,8 +14,8 @@ pub enum Advice {
     TrafficToLeader,
 }
 
-/// The changes, notes and warnings for one workload. A report never quotes the work's command line, which may
-/// contain a secret.
+/// The changes, remarks and warnings for one workload. A report never quotes the work's command line, which
+/// may contain a secret.
 #[derive(Debug, Default)]
 pub struct Report {
     /// The workload's kind and name, such as `deployment/billing`.
@@ -25,7 +25,7 @@ pub struct Report {
     /// The flags that the warnings recommend.
     pub advice: BTreeSet<Advice>,
     changes: Vec<String>,
-    notes: Vec<String>,
+    remarks: Vec<String>,
     warnings: Vec<String>,
 }
 
@@ -39,8 +39,8 @@ impl Report {
     }
 
     /// Adds a hint about a situation that may apply, but that the input does not reveal.
-    pub(crate) fn note(&mut self, what: impl Into<String>) {
-        self.notes.push(what.into());
+    pub(crate) fn remark(&mut self, what: impl Into<String>) {
+        self.remarks.push(what.into());
     }
 
     pub(crate) fn into_warnings(self) -> Vec<String> {
@@ -56,7 +56,7 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.workload)?;
         self.changes.iter().try_for_each(|change| write!(f, "\n  {change}"))?;
-        self.notes.iter().try_for_each(|note| write!(f, "\n  note: {note}"))?;
+        self.remarks.iter().try_for_each(|remark| write!(f, "\n  note: {remark}"))?;
         self.warnings.iter().try_for_each(|warning| write!(f, "\n  warning: {warning}"))
     }
 }

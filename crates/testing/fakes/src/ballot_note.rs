@@ -22,7 +22,7 @@ impl BallotNoteModel {
 
     /// Erases the note for good, before the process promises time.
     pub fn on_promise(&mut self, planted: Mutation) {
-        if !planted.has(Bug::NoteSurvivesPromise) {
+        if !planted.has(Bug::StoredBallotSurvivesPromise) {
             *self = Self { ballot: None, is_closed: true };
         }
     }

@@ -76,7 +76,7 @@ impl RequestContext<'_> {
         }
 
         let note = match marks.and_then(|marks| marks.note).filter(|&note| note != VersionNote::OverPin) {
-            None if planted.has(Bug::NoteCountedAtOnce) => VersionNote::Since(waited),
+            None if planted.has(Bug::StoredVersionCountedAtOnce) => VersionNote::Since(waited),
             None if planted.has(Bug::ClearedUpUnseen) => VersionNote::Since(Duration::ZERO),
             None => VersionNote::Before(waited),
             Some(VersionNote::Before(before)) if before < waited => VersionNote::Since(waited),

@@ -88,15 +88,15 @@ fn dead_ballot_release_leaves_later_leader_alone() {
 
 #[test]
 fn promised_time_survives_restart_of_crashed_leader() {
-    assert_only_without_bug(Bug::NoteSurvivesPromise, |planted| {
+    assert_only_without_bug(Bug::StoredBallotSurvivesPromise, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
-        let mut note = BallotNoteModel::default();
-        note.on_elected(holder(&mut sim));
-        note.on_promise(sim.settings().planted);
+        let mut store = BallotNoteModel::default();
+        store.on_elected(holder(&mut sim));
+        store.on_promise(sim.settings().planted);
         let promised = promise(&mut sim, TTL / 2).unwrap();
 
         restart(&mut sim);
-        if let Some(ballot) = note.on_restart() {
+        if let Some(ballot) = store.on_restart() {
             sim.send_event(0, Event::PredecessorDied { ballot });
         }
         failover(&mut sim) > promised

@@ -139,10 +139,10 @@ fn cleanup_keeps_live_record_between_renewals() {
     });
 }
 
-/// The first count began before the holder's last renewal, and arrives after its version was noted.
+/// The first count began before the holder's last renewal, and arrives after its version was stored.
 #[test]
 fn record_cleanup_does_not_count_time_waited_before_last_renewal() {
-    assert_only_without_bug(Bug::NoteCountedAtOnce, |planted| {
+    assert_only_without_bug(Bug::StoredVersionCountedAtOnce, |planted| {
         let mut sim = Simulator::with_leader(3, 1, planted);
         sim.crash(0);
         // So that the server's clock does not show how recent the renewal is.

@@ -38,7 +38,7 @@ pub(crate) struct ChurnTracker {
 }
 
 impl ChurnTracker {
-    /// Notes a leadership that this candidate has held or seen.
+    /// Records a leadership that this candidate has held or seen.
     pub(crate) fn record_observed(&mut self, tenure: HistoryEntry) {
         self.observed_tenures.retain(|known| known.term != tenure.term);
         if self.observed_tenures.len() == MAX_OBSERVED {
@@ -61,7 +61,7 @@ impl ChurnTracker {
         self.observed_tenures.clear();
     }
 
-    /// Notes an attempt to read the history.
+    /// Records an attempt to read the history.
     pub(crate) fn on_read(&mut self, has_succeeded: bool, now: Duration) {
         self.read_at = now;
         self.is_readable = has_succeeded;

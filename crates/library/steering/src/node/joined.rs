@@ -157,7 +157,7 @@ impl JoinedElection {
         }
     }
 
-    /// Releases the lease that a dead predecessor has noted in `store` once the election runs, and notes this
+    /// Releases the lease that a dead predecessor has left in `store` once the election runs, and stores this
     /// candidate's leaderships there. Only for a single election, and before any client is served.
     pub fn use_ballot_store(&mut self, mut store: Box<dyn BallotStore>, voter_timeout: Duration) {
         let handle = self.task.steering_handle();

@@ -58,7 +58,7 @@ pub(super) fn check_permissions(voter: &ExaminedVoter, inspection: &Inspection, 
     }
 
     if !inspection.may_clean_up {
-        findings.note(
+        findings.remark(
             Topic::Rights,
             "the user lacks +hdel or +hscan",
             NO_CLEANUP_IMPACT,
@@ -122,7 +122,7 @@ fn impact_if_disabled(command: &str) -> (Severity, &'static str) {
         "UNSUBSCRIBE" => {
             (Severity::Warning, "a process then keeps its subscriptions for elections that have ended")
         }
-        "HDEL" | "HSCAN" => (Severity::Note, NO_CLEANUP_IMPACT),
+        "HDEL" | "HSCAN" => (Severity::Remark, NO_CLEANUP_IMPACT),
         _ => (Severity::Failure, "an election needs this command, and without it the voter does not vote"),
     }
 }

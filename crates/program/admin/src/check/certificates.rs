@@ -29,7 +29,7 @@ pub(super) fn check(inspection: &Inspection, findings: &mut Findings<'_>) {
         let is_overdue =
             remaining < validity.not_after.saturating_sub(validity.not_before) / WARNING_LIFETIME_DIVISOR;
         findings.add(
-            if is_overdue { Severity::Warning } else { Severity::Note },
+            if is_overdue { Severity::Warning } else { Severity::Remark },
             Topic::Connection,
             format!("{name} expires in {}", format_rough_duration(remaining)),
             "open connections keep working after a certificate expires, so no error appears until a candidate \

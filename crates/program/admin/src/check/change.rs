@@ -71,7 +71,7 @@ pub(super) fn check_voter_change(
     }
 
     match change.stage {
-        VoterChangeStage::Prepared => findings.note(
+        VoterChangeStage::Prepared => findings.remark(
             Topic::VoterChange,
             what("is prepared"),
             "the former voters still decide, and a candidate with both lists needs a majority of each",
@@ -134,14 +134,14 @@ fn check_finished_change(voters: &[ExaminedVoter], report: &Report, what: &str, 
             "keep `formerVoters`, and run `quorate change-voters` again when all voters answer",
         );
     } else if !running.is_empty() {
-        findings.note(
+        findings.remark(
             Topic::VoterChange,
             what,
             "without `formerVoters` this check no longer sees the retired voters",
             &format!("take away Quorate's access to {}, then remove `formerVoters`", running.join(", ")),
         );
     } else if list.at(ListVersion::first(true)).is_quorum(staying) {
-        findings.note(
+        findings.remark(
             Topic::VoterChange,
             format!("{what}: `formerVoters` can be removed"),
             "the voters that stay are a majority of the former list. If they lose their data, a candidate with only that \
@@ -150,7 +150,7 @@ fn check_finished_change(voters: &[ExaminedVoter], report: &Report, what: &str, 
              (docs/operate/redis.md#lock-out-old-candidates); then remove `formerVoters` at all candidates",
         );
     } else {
-        findings.note(
+        findings.remark(
             Topic::VoterChange,
             format!("{what}: `formerVoters` can be removed"),
             "all voters store the new list, and no retired voter answers",

@@ -38,7 +38,7 @@ pub(super) fn check(
     match report.state {
         _ if super::trust::check(voter, report.state, findings) => {}
         VoterCondition::Member if !report.is_back => findings.add(
-            if is_first_start { Severity::Note } else { Severity::Warning },
+            if is_first_start { Severity::Remark } else { Severity::Warning },
             Topic::Standing,
             "is not back yet: it is new, lost its data, or has missed a release".to_owned(),
             if is_only_voter {
@@ -54,7 +54,7 @@ pub(super) fn check(
         ),
         // Replicas, duplicates and errors of the connection have findings of their own.
         VoterCondition::Member | VoterCondition::Duplicate | VoterCondition::Replica | VoterCondition::Retired => {}
-        VoterCondition::Amnesia | VoterCondition::Joining if is_awaited => findings.note(
+        VoterCondition::Amnesia | VoterCondition::Joining if is_awaited => findings.remark(
             Topic::Standing,
             "is new, and has not joined yet",
             "`quorate change-voters` waits until it may vote",
@@ -69,7 +69,7 @@ pub(super) fn check(
         }
         VoterCondition::Mismatch => report_mismatch(voter, findings),
         VoterCondition::Joining => findings.add(
-            if is_first_start { Severity::Note } else { Severity::Warning },
+            if is_first_start { Severity::Remark } else { Severity::Warning },
             Topic::Standing,
             "has not joined yet: it is new, or lost its data".to_owned(),
             joining_reason(&voter.poll.response, ttl),
@@ -79,13 +79,13 @@ pub(super) fn check(
                 "run a candidate and wait for about one TTL; do not restart other voters meanwhile"
             },
         ),
-        VoterCondition::Amnesia if is_first_start && voter.poll.trust == quorate_proto::TrustServers::Data => findings.note(
+        VoterCondition::Amnesia if is_first_start && voter.poll.trust == quorate_proto::TrustServers::Data => findings.remark(
             Topic::Standing,
             "no data for this key prefix",
             "it may vote about one TTL after the first request of a candidate",
             "no action is needed if no candidate has run yet; otherwise find out why the data was lost",
         ),
-        VoterCondition::Amnesia if is_first_start => findings.note(
+        VoterCondition::Amnesia if is_first_start => findings.remark(
             Topic::Standing,
             "no data for this key prefix",
             "it may vote about one TTL after the first request of a candidate. Locks need not wait if Quorate has used none of the \
@@ -187,7 +187,7 @@ fn check_other_voter_lists(voter: &ExaminedVoter, electorate: &str, findings: &m
                 (what, remedy.map_or(by_hand.to_owned(), |remedy| format!("{remedy}; or {by_hand}")))
             };
             let what = format!("{what}, so other lists of voters cannot be looked for");
-            return findings.note(Topic::Electorate, what, why, &remedy);
+            return findings.remark(Topic::Electorate, what, why, &remedy);
         }
         Err(_) => return,
     };
@@ -219,7 +219,7 @@ pub(super) fn check_across_voters(
     check_quorum(report, findings);
     check_leader_ttl(report, ttl, findings);
     if let Some(long) = report.long_ttl {
-        findings.note(Topic::Ttl, long.finding(), LongTtl::COST, LongTtl::REMEDY);
+        findings.remark(Topic::Ttl, long.finding(), LongTtl::COST, LongTtl::REMEDY);
     }
 }
 
@@ -293,7 +293,7 @@ fn check_quorum(report: &Report, findings: &mut Findings<'_>) {
             "fix the problems that are reported for each voter",
         );
     } else if *voters == 1 {
-        findings.note(
+        findings.remark(
             Topic::Quorum,
             "there is one voter",
             match report.trust_servers {
@@ -334,7 +334,7 @@ fn check_leader_ttl(report: &Report, ttl: Duration, findings: &mut Findings<'_>)
             "change the TTL in steps of at most a factor of two, restarting all candidates between them",
         );
     } else if leader_ttl_ms != configured_ttl_ms {
-        findings.note(
+        findings.remark(
             Topic::Ttl,
             what,
             "that is allowed, so that the TTL can be changed in steps",

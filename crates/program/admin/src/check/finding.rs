@@ -7,7 +7,8 @@ use serde::Serialize;
 #[serde(rename_all = "camelCase")]
 pub enum Severity {
     /// Worth knowing; nothing is wrong.
-    Note,
+    #[serde(rename = "note")]
+    Remark,
     /// An election works, but worse than it could.
     Warning,
     /// A voter does not vote, or its vote cannot be trusted.
@@ -19,7 +20,7 @@ impl Severity {
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
-            Self::Note => "note",
+            Self::Remark => "note",
             Self::Warning => "warning",
             Self::Failure => "failure",
         }
@@ -86,7 +87,7 @@ pub enum Topic {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Finding {
-    /// Whether the finding is a note, a warning or a failure.
+    /// Whether the finding is a remark, a warning or a failure.
     pub severity: Severity,
     /// The name of the affected voter; null for findings about the election as a whole.
     pub voter: Option<String>,
@@ -119,8 +120,8 @@ impl<'a> Findings<'a> {
         self.add(Severity::Warning, topic, what.into(), why, remedy);
     }
 
-    pub(crate) fn note(&mut self, topic: Topic, what: impl Into<String>, why: &str, remedy: &str) {
-        self.add(Severity::Note, topic, what.into(), why, remedy);
+    pub(crate) fn remark(&mut self, topic: Topic, what: impl Into<String>, why: &str, remedy: &str) {
+        self.add(Severity::Remark, topic, what.into(), why, remedy);
     }
 
     pub(crate) fn add(&mut self, severity: Severity, topic: Topic, what: String, why: &str, remedy: &str) {

@@ -132,7 +132,7 @@ impl CheckReport {
                 config.election
             );
             let why = "the requirements for a voter are the same for all elections of a key prefix";
-            found.note(Topic::Configuration, what, why, "`quorate status` shows who leads each");
+            found.remark(Topic::Configuration, what, why, "`quorate status` shows who leads each");
         }
 
         let is_first_start = report.voter.iter().all(|voter| voter.state != VoterCondition::Member);

@@ -82,7 +82,7 @@ fn check_backlog_ttl(voter: &ExaminedVoter, inspection: &Inspection, findings: &
             findings.warning(Topic::Role, what, why, remedy);
         }
         Some(seconds) => {
-            findings.note(Topic::Role, format!("repl-backlog-ttl is {seconds} s"), why, remedy);
+            findings.remark(Topic::Role, format!("repl-backlog-ttl is {seconds} s"), why, remedy);
         }
         // `repl-backlog-ttl` could not be read. But the replication backlog has expired, so the setting
         // cannot be 0 (never).
@@ -126,7 +126,7 @@ fn check_version(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
             let ((major, minor), (newest, its_minor)) = all.into_inner();
             format!("{product} {major}.{minor} to {newest}.{its_minor}")
         });
-        findings.note(
+        findings.remark(
             Topic::Version,
             format!("{server} is not a version that Quorate is tested with"),
             "it most likely works, but has not been tried",

@@ -11,7 +11,7 @@ pub(super) fn check(voter: &ExaminedVoter, state: VoterCondition, findings: &mut
     let poll = &voter.poll;
     let trust = voter.poll.trust;
     if trust != TrustServers::None && voter.inspection.as_ref().is_ok_and(|found| found.facts.is_empty()) {
-        findings.note(
+        findings.remark(
             Topic::Eviction,
             "INFO is not available",
             "so eviction, persistence, replicas and the clock cannot be checked",
@@ -30,7 +30,7 @@ pub(super) fn check(voter: &ExaminedVoter, state: VoterCondition, findings: &mut
         }
         (VoterCondition::Silent, Some((_, Some(remedy)))) if poll.is_info_denied => {
             let why = "`trustServers: none` needs INFO to notice a restart or a failover";
-            findings.note(Topic::Configuration, "scripts may not call INFO", why, remedy);
+            findings.remark(Topic::Configuration, "scripts may not call INFO", why, remedy);
             false
         }
         (VoterCondition::Amnesia, _) => trust == TrustServers::All,

@@ -29,7 +29,7 @@ impl LongTtl {
         format!("a lock or an election of this key prefix has used a TTL of {}", duration::format(self.0))
     }
 
-    pub(super) fn note(self) -> String {
+    pub(super) fn remark(self) -> String {
         format!("{}: {}; {}", self.finding(), Self::COST, Self::REMEDY)
     }
 }

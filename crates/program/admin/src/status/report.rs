@@ -15,7 +15,7 @@ use super::candidate::CandidateReport;
 use super::change::ChangeRole;
 use super::lease_holders::{LeaseHolder, election_state, lease_holders};
 use super::long_ttl::LongTtl;
-use super::notes;
+use super::remarks;
 use super::voter::{PollResult, VoterCondition, VoterReport, condition, ttl_unless_assumed, voter};
 use crate::client::may_have_leader;
 use crate::wording::holder_name;
@@ -98,7 +98,7 @@ impl SharedNode {
         format!("{} share the node {}", self.voters.join(", "), self.node)
     }
 
-    fn note(&self) -> String {
+    fn remark(&self) -> String {
         format!("{}: {}; {}", self.finding(), Self::RISK, Self::REMEDY)
     }
 }
@@ -170,10 +170,11 @@ pub struct Report {
     /// Each voter, in the order of the configuration.
     pub voter: Vec<VoterReport>,
     /// A line for each voter that needs attention, with the remedy.
-    pub notes: Vec<String>,
-    /// The `notes` to print under a table. Leaves out voters that are expected to have no data.
+    #[serde(rename = "notes")]
+    pub remarks: Vec<String>,
+    /// The `remarks` to print under a table. Leaves out voters that are expected to have no data.
     #[serde(skip)]
-    pub notes_for_people: Vec<String>,
+    pub remarks_for_people: Vec<String>,
     /// Whether all voters are empty, or only wait until their first data is old enough. This is the case at
     /// the first start, and after all of them have lost their data.
     #[serde(skip)]
@@ -225,9 +226,9 @@ impl Report {
         let voter: Vec<_> = (0..polls.len()).map(report_of).collect();
         let shared_node = SharedNode::find(list, &voter);
 
-        let mut risks = notes::incomplete_recovery_notes(polls, &conditions, ballot);
+        let mut risks = remarks::incomplete_recovery_remarks(polls, &conditions, ballot);
         let long_ttl = long_ttl(polls);
-        risks.extend(shared_node.iter().map(SharedNode::note).chain(long_ttl.map(LongTtl::note)));
+        risks.extend(shared_node.iter().map(SharedNode::remark).chain(long_ttl.map(LongTtl::remark)));
         let is_new = |voter: usize| conditions.get(voter).is_some_and(|&one| is_new(one, &polls[voter]));
         let are_voters_new = state == State::Vacant && list.voters_counted_for_quorum().iter().all(is_new);
 
@@ -261,8 +262,8 @@ impl Report {
             last_holder: if is_leading || state == State::Vacant { None } else { top_holder },
             leader,
             voter,
-            notes: [notes::notes(polls, &conditions), risks.clone()].concat(),
-            notes_for_people: [notes::table_notes(polls, &conditions, are_voters_new), risks].concat(),
+            remarks: [remarks::remarks(polls, &conditions), risks.clone()].concat(),
+            remarks_for_people: [remarks::table_remarks(polls, &conditions, are_voters_new), risks].concat(),
             are_voters_new,
             work: None,
             health: Health::default(),
@@ -322,8 +323,8 @@ impl Report {
             }
         }
         rest.health.clear_volatile_fields();
-        rest.notes.clear();
-        rest.notes_for_people.clear();
+        rest.remarks.clear();
+        rest.remarks_for_people.clear();
         rest.are_voters_new = false;
         rest
     }

@@ -38,7 +38,7 @@ fn dead_voters_reduce_margin_then_break_quorum() {
         VoterResponse::Silent,
     ]);
     assert_eq!((two.state, two.margin.may_fail, two.margin.spare), (State::Leading, Some(0), Some(0)));
-    assert_eq!(two.notes, ["c: no answer in time"]);
+    assert_eq!(two.remarks, ["c: no answer in time"]);
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn status_shows_released_or_expired_according_to_highest_term() {
 fn duplicate_server_does_not_count_towards_quorum() {
     let report = observed(&[held(1, 1, 9_000), held(1, 1, 9_000), held(3, 1, 9_000)]);
     assert_eq!((report.state, report.voter[0].state), (State::NoQuorum, VoterCondition::Duplicate));
-    assert!(report.notes[0].starts_with("a: is the same server as b"), "{:?}", report.notes);
+    assert!(report.remarks[0].starts_with("a: is the same server as b"), "{:?}", report.remarks);
     // Candidates compare the process alone: the history of writes may change between two polls.
     let later = Observation { run: ServerRunId { history: [2; 20], ..run(1) }, ..held(1, 1, 9_000) };
     assert_eq!(observed(&[held(1, 1, 9_000), later, held(3, 1, 9_000)]).state, State::NoQuorum);
@@ -78,7 +78,7 @@ fn voter_with_lease_key_from_other_program_counts_as_unknown() {
     let foreign = |left| Observation { key: LeaseKey::Foreign { left }, ..held(3, 1, 0) };
     let report = observed(&[held(1, 1, 9_000), held(2, 1, 8_000), foreign(None)]);
     assert_eq!((report.state, report.voters_held), (State::Leading, 2));
-    assert!(report.notes[0].contains("has no TTL"), "{:?}", report.notes);
+    assert!(report.remarks[0].contains("has no TTL"), "{:?}", report.remarks);
     let report = observed(&[held(1, 1, 9_000), expired(2, 1), foreign(Some(Duration::from_secs(3)))]);
     assert_eq!(report.state, State::Unclear);
 }

@@ -1,10 +1,10 @@
 //! The file in `--state-dir` by which a restarted container proves that its last leader is dead (ADR 0021).
 //!
 //! The guardian holds a record lock on the file, but only as process 1. The elector holds `flock` on it, and
-//! only then reads or writes. Linux keeps these two kinds of lock apart. So a process that has both knows that
-//! the note's writer and that writer's process 1 are dead, which kills the rest of their container.
+//! only then reads or writes. Linux keeps these two kinds of lock apart. So a process that has both knows
+//! that the ballot's writer and that writer's process 1 are dead, which kills the rest of their container.
 //!
-//! The note names its own file, because the free locks of a copy prove nothing.
+//! The content names its own file, because the free locks of a copy prove nothing.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -24,8 +24,8 @@ use rustix::process::{FlockType, fcntl_getlk};
 
 use super::ExecPlan;
 
-/// Each note is padded to this length, so that one write replaces it.
-const NOTE_BYTES: usize = 256;
+/// The content is padded to this length, so that one write replaces it.
+const CONTENT_BYTES: usize = 256;
 
 /// Why the options of `exec` rule out a release after a crash.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
@@ -93,7 +93,7 @@ pub(super) fn lock_as_elector(config: &Config, plan: &ExecPlan) -> Option<Box<dy
 /// The file's path, if the plan allows a release and its directory is suitable.
 fn path(config: &Config, plan: &ExecPlan) -> Result<PathBuf, Obstacle> {
     let directory = plan.release_after_crash.clone()?;
-    // Elsewhere, erasing the note could block or fail, and a lock could be lost while its holder lives.
+    // Elsewhere, erasing the ballot could block or fail, and a lock could be lost while its holder lives.
     if statfs(&directory).map_err(io::Error::from)?.filesystem_type() != TMPFS_MAGIC {
         return Err(Obstacle::NotTmpfs);
     }
@@ -132,19 +132,19 @@ impl BallotFile {
 impl BallotStore for BallotFile {
     fn take(&mut self) -> Option<NotedBallot> {
         let mut text = String::new();
-        let read = (&self.file).take(NOTE_BYTES as u64 + 1).read_to_string(&mut text);
+        let read = (&self.file).take(CONTENT_BYTES as u64 + 1).read_to_string(&mut text);
         self.erase().ok()?;
 
-        let noted = parse(&text, &self.identity);
-        if noted.is_none() && !matches!(read, Ok(0)) {
+        let stored = parse(&text, &self.identity);
+        if stored.is_none() && !matches!(read, Ok(0)) {
             tracing::warn!(file = %self.path.display(),
                 "the note of the previous container is damaged or a copy: its lease has to expire");
         }
-        noted
+        stored
     }
 
-    fn write(&mut self, noted: &NotedBallot) -> io::Result<()> {
-        self.file.write_all_at(format(noted, &self.identity).as_bytes(), 0)
+    fn write(&mut self, stored: &NotedBallot) -> io::Result<()> {
+        self.file.write_all_at(format(stored, &self.identity).as_bytes(), 0)
     }
 
     /// Needs no free space, and no permission for the directory.
@@ -154,30 +154,30 @@ impl BallotStore for BallotFile {
 
     fn close(&mut self) -> io::Result<()> {
         self.erase()?;
-        // Otherwise a backup could be restored into this very file, and bring its note back.
+        // Otherwise a backup could be restored into this very file, and bring its ballot back.
         let _ = fs::remove_file(&self.path);
         Ok(())
     }
 }
 
-fn format(noted: &NotedBallot, identity: &str) -> String {
-    let NotedBallot { ballot, term, elected_us, renewed_us, fence_margin } = noted;
+fn format(stored: &NotedBallot, identity: &str) -> String {
+    let NotedBallot { ballot, term, elected_us, renewed_us, fence_margin } = stored;
     let line = format!("{identity} {ballot} {term} {elected_us} {renewed_us} {}", whole_ms(*fence_margin));
-    format!("{line:width$}\n", width = NOTE_BYTES - 1)
+    format!("{line:width$}\n", width = CONTENT_BYTES - 1)
 }
 
-/// Returns `None` if the note is damaged, or was written to another file than that with this `identity`.
+/// Returns `None` if the content is damaged, or was written to another file than that with this `identity`.
 fn parse(text: &str, identity: &str) -> Option<NotedBallot> {
     let words: Vec<_> = text.split_whitespace().collect();
     let [_, ballot, term, elected_us, renewed_us, margin_ms] = words[..] else { return None };
-    let noted = NotedBallot {
+    let stored = NotedBallot {
         ballot: ballot.parse().ok()?,
         term: term.parse().ok()?,
         elected_us: elected_us.parse().ok()?,
         renewed_us: renewed_us.parse().ok()?,
         fence_margin: Duration::from_millis(margin_ms.parse().ok()?),
     };
-    (format(&noted, identity) == text).then_some(noted)
+    (format(&stored, identity) == text).then_some(stored)
 }
 
 #[cfg(test)]
@@ -187,22 +187,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn note_parses_only_if_whole_and_in_its_own_file() {
+    fn ballot_parses_only_if_whole_and_in_its_own_file() {
         let identity = format!("00000000-0000-0000-0000-000000000000:{0}:{0}", u64::MAX);
         for seed in (0..200_u64).chain([u64::MAX]) {
             let number = |step: u32| if seed == u64::MAX { seed } else { seed.wrapping_pow(step) };
-            let noted = NotedBallot {
+            let stored = NotedBallot {
                 ballot: Ballot(u128::from(number(9)) << 64 | u128::from(seed)),
                 term: number(5),
                 elected_us: number(7),
                 renewed_us: number(8),
                 fence_margin: Duration::from_millis(number(2)),
             };
-            let text = format(&noted, &identity);
-            assert_eq!((text.len(), parse(&text, &identity)), (NOTE_BYTES, Some(noted)));
+            let text = format(&stored, &identity);
+            assert_eq!((text.len(), parse(&text, &identity)), (CONTENT_BYTES, Some(stored)));
             assert_eq!(parse(&text, "another:1:2"), None);
             assert_eq!(parse(&text.repeat(2), &identity), None);
-            assert!((0..NOTE_BYTES).all(|length| parse(&text[..length], &identity).is_none()));
+            assert!((0..CONTENT_BYTES).all(|length| parse(&text[..length], &identity).is_none()));
         }
     }
 }

@@ -105,7 +105,7 @@ fn supervision_options(
             "the pods of a new revision are Ready only after its work has run (docs/kubernetes/rollouts.md)"
         });
         if may_need_cluster_name(parts) {
-            report.note(
+            report.remark(
                 "if it also runs in another cluster, give each its own --options '--cluster NAME'. Otherwise a rollout \
                  in one may take the work from the other (docs/kubernetes/rollouts.md#several-clusters)",
             );

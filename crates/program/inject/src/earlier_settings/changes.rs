@@ -39,7 +39,7 @@ pub(crate) fn report(earlier: &Settings, now: &Settings, is_reused: bool, report
         && is_default_of_any_version(&now.image)
         && now.image != default_image()
     {
-        report.note(format!(
+        report.remark(format!(
             "it keeps the image {}: to upgrade, give --image {}",
             now.image,
             default_image()

@@ -71,7 +71,7 @@ pub(super) fn warn(
         if has_ports && tool != (InjectionTool::InjectCommand { is_live: false }) {
             report.warn(text);
         } else {
-            report.note(text);
+            report.remark(text);
         }
     }
 }

@@ -197,6 +197,10 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
             "if pods run already, they lack the label, so the Service has no endpoints until a new pod leads. To keep their \
              traffic until they are replaced, {remedy}"
         );
-        if backend.is_live || backend.former_record.is_some() { report.warn(text) } else { report.note(text) }
+        if backend.is_live || backend.former_record.is_some() {
+            report.warn(text);
+        } else {
+            report.remark(text);
+        }
     }
 }

@@ -28,7 +28,7 @@ impl ChurnTrackers {
         self.by_election.remove(election);
     }
 
-    /// Notes that another candidate leads.
+    /// Records that another candidate leads.
     pub(super) fn on_leader(&mut self, handle: &SteeringHandle, leader: &Leader) {
         let mut tenure = new_tenure(handle, leader, clock::now().wall_us);
         let tracker = self.for_election(&tenure.election);

@@ -35,7 +35,7 @@ pub(super) struct Inventory {
     /// The elections that have a pause of their own.
     pub(super) paused: BTreeSet<String>,
     /// Whether the candidates, pauses and history could be read from a quorum of voters.
-    has_notes: bool,
+    has_read_notes: bool,
 }
 
 /// The election and lock names found in the voters' main hashes and by scanning their keys.
@@ -64,7 +64,7 @@ impl Inventory {
         let names = stored.records.keys().chain(&stored.scanned_names).chain(histories.keys()).chain(&paused);
         let names: BTreeSet<&str> = names.map(String::as_str).collect();
         let candidates = reader.candidates(&Vec::from_iter(names)).await;
-        Self { stored, candidates, sets, requests, histories, paused, has_notes: reader.has_quorum() }
+        Self { stored, candidates, sets, requests, histories, paused, has_read_notes: reader.has_quorum() }
     }
 
     /// Adds names of which the voters may store no record.
@@ -108,7 +108,7 @@ impl Inventory {
             || self.candidates.contains_key(name)
             || self.histories.contains_key(name)
             || self.paused.contains(name);
-        self.has_notes && !is_election
+        self.has_read_notes && !is_election
     }
 
     /// The index of the set that this election probably belongs to, because a candidate of that set led it
@@ -136,23 +136,23 @@ impl Inventory {
     }
 
     /// Messages about data that could not be read, and what the listing may therefore lack.
-    pub(super) fn notes(&self) -> Vec<String> {
-        let mut notes = self.stored.failures.clone();
-        if self.has_quorum() && !self.has_notes {
-            notes.push(
+    pub(super) fn remarks(&self) -> Vec<String> {
+        let mut remarks = self.stored.failures.clone();
+        if self.has_quorum() && !self.has_read_notes {
+            remarks.push(
                 "too few voters return their records of candidates and pauses, so these may be missing, and locks are listed as \
                  elections; run `quorate check`"
                     .to_owned(),
             );
         }
         if self.has_quorum() && !self.stored.has_keys {
-            notes.push(format!(
+            remarks.push(format!(
                 "an election may be missing if nobody leads it, or if a program of record format 1 does: the user \
                  lacks +scan, or the voters have too many keys to go through in {} s",
                 SCAN_TIMEOUT.as_secs()
             ));
         }
-        notes
+        remarks
     }
 }
 

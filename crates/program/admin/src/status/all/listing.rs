@@ -32,7 +32,8 @@ pub struct Listing {
     /// The pause of all elections.
     pub pause: Option<Pause>,
     /// A line for each voter that needs attention, and for each reason why the listing may be incomplete.
-    pub notes: Vec<String>,
+    #[serde(rename = "notes")]
+    pub remarks: Vec<String>,
     /// A poll that shows the state of the voters.
     #[serde(skip)]
     pub voters: Report,
@@ -85,11 +86,11 @@ pub struct SetSummary {
 }
 
 impl Listing {
-    /// The `notes` to print under a table. Leaves out voters that are expected to have no data.
+    /// The `remarks` to print under a table. Leaves out voters that are expected to have no data.
     #[must_use]
-    pub fn notes_for_people(&self) -> Vec<&str> {
-        let about_list = self.notes.iter().filter(|note| !self.voters.notes.contains(note));
-        self.voters.notes_for_people.iter().chain(about_list).map(String::as_str).collect()
+    pub fn remarks_for_people(&self) -> Vec<&str> {
+        let about_list = self.remarks.iter().filter(|remark| !self.voters.remarks.contains(remark));
+        self.voters.remarks_for_people.iter().chain(about_list).map(String::as_str).collect()
     }
 
     pub(super) fn new(
@@ -116,17 +117,17 @@ impl Listing {
             matches!(lock.state, State::Leading | State::Unclear | State::Reserved | State::NoQuorum)
         };
         let sets: Vec<_> = inventory.sets.iter().map(|set| SetSummary::new(set, &elections)).collect();
-        let incomplete = sets.iter().filter(|set| !set.complete).map(SetSummary::note_on_missing_names);
+        let incomplete = sets.iter().filter(|set| !set.complete).map(SetSummary::remark_on_missing_names);
 
         let is_reserved = elections.iter().chain(&locks).any(|one| one.state == State::Reserved);
         let reserved = is_reserved.then(|| format!("a reserved name is {HELD_ON_FORMER_SERVER}"));
 
         Self {
-            notes: voters
-                .notes
+            remarks: voters
+                .remarks
                 .iter()
                 .cloned()
-                .chain(inventory.notes())
+                .chain(inventory.remarks())
                 .chain(incomplete)
                 .chain(reserved)
                 .collect(),
@@ -175,7 +176,7 @@ impl SetSummary {
         }
     }
 
-    fn note_on_missing_names(&self) -> String {
+    fn remark_on_missing_names(&self) -> String {
         let names: Vec<_> = self.candidates.iter().map(|one| one.identity.as_str()).collect();
         format!(
             "the set of {} may have elections that are not listed, because none of its processes leads them; \

@@ -5,9 +5,9 @@
 const INTERVAL_MS = 1000;
 // A suspended process keeps connections open without a response.
 const TIMEOUT_MS = 5000;
-// After a slower answer, the page says for `SLOW_NOTE_MS` that it may lag behind.
+// After a slower answer, the page says for `SLOW_WARNING_MS` that it may lag behind.
 const SLOW_MS = 2000;
-const SLOW_NOTE_MS = 30_000;
+const SLOW_WARNING_MS = 30_000;
 // An answer may be as old as its request took, and is shown until the next request times out.
 const MAX_LAG_MS = 2 * TIMEOUT_MS + INTERVAL_MS;
 // How many answers in succession must follow a timeout. Otherwise the headline would change with each request.
@@ -51,7 +51,7 @@ const isAnswerOverdue = () => Date.now() - answered >= INTERVAL_MS + TIMEOUT_MS;
 const render = () => {
   const isFresh = failure === null && !isAnswerOverdue();
   const outdated = isFresh ? '' : failure || `No answer since ${time(answered)}.`;
-  const isSlow = isFresh && Date.now() - lastSlowAnswer < SLOW_NOTE_MS;
+  const isSlow = isFresh && Date.now() - lastSlowAnswer < SLOW_WARNING_MS;
   put(find('lag'), isSlow ? `Answers are slow, so this page may be up to ${seconds(MAX_LAG_MS)} behind.` : '');
   if (latest) draw(isFresh ? withoutUnknownLeaders(latest) : withoutPresent(latest, outdated));
   else if (outdated) {

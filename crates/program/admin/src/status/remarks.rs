@@ -8,17 +8,17 @@ use super::voter::{PollResult, VoterCondition, incomplete_recovery_reason, voter
 use crate::wording::REVOKE_ACCESS_REMEDY;
 
 /// Builds the messages about all voters. Each message begins with the voter's name.
-pub(super) fn notes(polls: &[PollResult], conditions: &[VoterCondition]) -> Vec<String> {
-    collect_notes(polls, conditions, |index| condition_note(&polls[index], conditions[index], polls))
+pub(super) fn remarks(polls: &[PollResult], conditions: &[VoterCondition]) -> Vec<String> {
+    collect_remarks(polls, conditions, |index| condition_remark(&polls[index], conditions[index], polls))
 }
 
-/// Like [`notes`], but for the table: a voter that is expected to have no data is not reported as a problem.
-pub(super) fn table_notes(
+/// Like [`remarks`], but for the table: a voter that is expected to have no data is not reported as a problem.
+pub(super) fn table_remarks(
     polls: &[PollResult],
     conditions: &[VoterCondition],
     are_voters_new: bool,
 ) -> Vec<String> {
-    let condition_note = |index: usize| {
+    let condition_remark = |index: usize| {
         let poll = &polls[index];
         let list = poll.lists.list();
         let is_awaited =
@@ -28,50 +28,50 @@ pub(super) fn table_notes(
             VoterCondition::Amnesia | VoterCondition::Joining if is_awaited => {
                 Some("is new; a candidate with both lists lets it join within about one TTL".to_owned())
             }
-            condition => condition_note(poll, condition, polls),
+            condition => condition_remark(poll, condition, polls),
         }
     };
     let first_start = "This is normal at the first start. Otherwise check keyPrefix: if it is right, Quorate's data in Redis has been lost.";
     let first_start = are_voters_new.then(|| first_start.to_owned());
-    first_start.into_iter().chain(collect_notes(polls, conditions, condition_note)).collect()
+    first_start.into_iter().chain(collect_remarks(polls, conditions, condition_remark)).collect()
 }
 
 /// A message for each voter that may vote but has not fully recovered, so that restarting another voter is
 /// not safe yet.
-pub(super) fn incomplete_recovery_notes(
+pub(super) fn incomplete_recovery_remarks(
     polls: &[PollResult],
     conditions: &[VoterCondition],
     leader: Option<Ballot>,
 ) -> Vec<String> {
     let members = polls.iter().zip(conditions).filter(|(_, condition)| **condition == VoterCondition::Member);
-    let note = |poll: &PollResult| {
+    let remark = |poll: &PollResult| {
         let why = incomplete_recovery_reason(poll, leader)?;
         let advice = if poll.is_only_voter() { "" } else { "; restart no other voter until it is" };
         Some(format!("{}: is not back yet: {why}{advice}", poll.name))
     };
-    members.filter_map(|(poll, _)| note(poll)).collect()
+    members.filter_map(|(poll, _)| remark(poll)).collect()
 }
 
-/// Builds the messages about all voters. `condition_note` takes a voter's index, and returns the message
+/// Builds the messages about all voters. `condition_remark` takes a voter's index, and returns the message
 /// about its ability to vote.
-fn collect_notes(
+fn collect_remarks(
     polls: &[PollResult],
     conditions: &[VoterCondition],
-    condition_note: impl Fn(usize) -> Option<String>,
+    condition_remark: impl Fn(usize) -> Option<String>,
 ) -> Vec<String> {
-    let notes_of = |(index, (poll, condition)): (usize, (&PollResult, &VoterCondition))| {
-        let mut notes = Vec::new();
-        notes.extend(condition_note(index));
+    let remarks_of = |(index, (poll, condition)): (usize, (&PollResult, &VoterCondition))| {
+        let mut remarks = Vec::new();
+        remarks.extend(condition_remark(index));
         if *condition != VoterCondition::Retired {
-            notes.extend(poll.dead_node_remedy.clone());
-            notes.extend(remedy_for_other_list(poll));
-            notes.extend(lease_key_note(poll));
-            notes.extend(eviction_note(poll));
-            notes.extend(single_voter_warning(poll));
+            remarks.extend(poll.dead_node_remedy.clone());
+            remarks.extend(remedy_for_other_list(poll));
+            remarks.extend(lease_key_remark(poll));
+            remarks.extend(eviction_remark(poll));
+            remarks.extend(single_voter_warning(poll));
         }
-        notes.into_iter().map(|note| format!("{}: {note}", poll.name)).collect::<Vec<_>>()
+        remarks.into_iter().map(|remark| format!("{}: {remark}", poll.name)).collect::<Vec<_>>()
     };
-    polls.iter().zip(conditions).enumerate().flat_map(notes_of).collect()
+    polls.iter().zip(conditions).enumerate().flat_map(remarks_of).collect()
 }
 
 /// Warns about the limits of running with a single voter.
@@ -86,7 +86,7 @@ fn single_voter_warning(poll: &PollResult) -> Option<String> {
     poll.is_only_voter().then(|| warning.to_owned())
 }
 
-fn condition_note(poll: &PollResult, condition: VoterCondition, polls: &[PollResult]) -> Option<String> {
+fn condition_remark(poll: &PollResult, condition: VoterCondition, polls: &[PollResult]) -> Option<String> {
     match condition {
         VoterCondition::Member => None,
         // The reservation explains why the server is empty, and has its own message.
@@ -114,7 +114,7 @@ fn condition_note(poll: &PollResult, condition: VoterCondition, polls: &[PollRes
     }
 }
 
-fn lease_key_note(poll: &PollResult) -> Option<String> {
+fn lease_key_remark(poll: &PollResult) -> Option<String> {
     if poll.is_reserved() {
         return Some(format!("the name is {HELD_ON_FORMER_SERVER}"));
     }
@@ -133,7 +133,7 @@ fn lease_key_note(poll: &PollResult) -> Option<String> {
 }
 
 /// Warns if `maxmemory-policy` may evict Quorate's keys. An empty policy means unknown, and gets no warning.
-fn eviction_note(poll: &PollResult) -> Option<String> {
+fn eviction_remark(poll: &PollResult) -> Option<String> {
     let policy = poll.details.as_ref().map(|details| details.eviction_policy.as_str())?;
     let risk = match policy.split('-').next()? {
         "allkeys" => "may evict Quorate's data",
