@@ -11,8 +11,6 @@ folder=$PWD/target/bench-earlier/$commit
 mkdir -p "$folder"
 git archive "$commit" | tar --extract --directory "$folder" --exclude bench
 tar --create bench/quorate bench/rivals/src | tar --extract --directory "$folder"
-# The last release lacks this field.
-grep -q 'pub job:' "$folder/crates/library/runtime/src/candidate_info.rs" || sed -i '/ job: None,/d' "$folder/bench/quorate/src/election.rs"
 
 cargo build --release --quiet --manifest-path "$folder/Cargo.toml" --target-dir "$folder/target" \
     --package quorate --package bench-quorate

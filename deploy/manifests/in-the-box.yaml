@@ -355,9 +355,8 @@ data:
     {
         printf 'user default off\n'
         printf 'user quorate on%s ~%s:* resetchannels &%s:* %s\n' "$rules" "$KEY_PREFIX" "$KEY_PREFIX" "$rights"
-        # Other voters may read the memory, and write nothing. After a rollback their probe also reads records of format 1.
-        printf 'user probe on%s ~%s:memory ~%s:*:record resetchannels +scan +hget +hmget +info +ping\n' \
-            "$rules" "$KEY_PREFIX" "$KEY_PREFIX"
+        # Other voters may read the memory, and write nothing.
+        printf 'user probe on%s ~%s:memory resetchannels +hmget +info +ping\n' "$rules" "$KEY_PREFIX"
         # The scripts of this pod load changed Secrets, and log in whatever the Secrets hold.
         printf 'user pod on %s ~%s:memory ~%s:stopping resetchannels +hmget +info +ping +set +del +pttl +acl|setuser +config|set\n' \
             "$rule" "$KEY_PREFIX" "$KEY_PREFIX"
@@ -974,7 +973,7 @@ spec:
         app.kubernetes.io/instance: "quorate"
         app.kubernetes.io/component: voter
       annotations:
-        quorate.dev/configuration: 20950db75f134ec903bf334ee045627c32ce7aa04926fda6d27fe6c643561b92
+        quorate.dev/configuration: f06a5dc7506682843450450e647bd7eab1ca1aa19cd5be938430bcb206e4017d
         # A Secret that is immutable, and was created anew, reaches only new pods.
         quorate.dev/password-rotation: "0"
     spec:

@@ -103,9 +103,8 @@ rights='+evalsha +script|load +hget +hmget +hset +hdel +hscan +persist +set +get
 {
     printf 'user default off\n'
     printf 'user quorate on%s ~%s:* resetchannels &%s:* %s\n' "$rules" "$KEY_PREFIX" "$KEY_PREFIX" "$rights"
-    # Other voters may read the memory, and write nothing. After a rollback their probe also reads records of format 1.
-    printf 'user probe on%s ~%s:memory ~%s:*:record resetchannels +scan +hget +hmget +info +ping\n' \
-        "$rules" "$KEY_PREFIX" "$KEY_PREFIX"
+    # Other voters may read the memory, and write nothing.
+    printf 'user probe on%s ~%s:memory resetchannels +hmget +info +ping\n' "$rules" "$KEY_PREFIX"
     # The scripts of this pod load changed Secrets, and log in whatever the Secrets hold.
     printf 'user pod on %s ~%s:memory ~%s:stopping resetchannels +hmget +info +ping +set +del +pttl +acl|setuser +config|set\n' \
         "$rule" "$KEY_PREFIX" "$KEY_PREFIX"

@@ -194,7 +194,7 @@ fn acl_users_have_minimal_permissions() {
         assert!(voter.cli("quorate", "sesame", &["set", "other", "1"]).contains("NOPERM"), "{version:?}");
         assert!(voter.cli("quorate", "sesame", &["config", "get", "*"]).contains("NOPERM"), "{version:?}");
         assert!(
-            voter.cli("probe", "sesame", &["hset", "quorate:{x}:record", "a", "b"]).contains("NOPERM"),
+            voter.cli("probe", "sesame", &["hset", "quorate:memory", "a", "b"]).contains("NOPERM"),
             "{version:?}"
         );
         assert!(

@@ -21,7 +21,7 @@ const EXTERNAL_VOTERS: &str = r#"--set-json=voters=[{"name": "a", "url": "redis:
 /// The list that a voter stores; empty while it restarts.
 fn stored_voter_list(namespace: &TestNamespace, release: &str) -> String {
     let read =
-        "redis-cli --user probe --pass \"$(cat /etc/quorate-secrets/password)\" hget quorate:memory :voters";
+        "redis-cli --user probe --pass \"$(cat /etc/quorate-secrets/password)\" hmget quorate:memory :voters";
     let words = ["exec", &format!("{release}-quorate-voter-0"), "--", "sh", "-c", read];
     String::from_utf8_lossy(&namespace.kubectl(&words).output().unwrap().stdout).trim().to_owned()
 }

@@ -113,8 +113,8 @@ pub enum Error {
     },
     /// The workloads with these kinds and names would all become singletons, and not each of them is chosen.
     #[error(
-        "the input has {} workloads, and each would work in only one pod. To inject all of them, which keeps the \
-         output of earlier versions, give:\n  --only {}\n\
+        "the input has {} workloads, and each would work in only one pod. To inject all of them, \
+         give:\n  --only {}\n\
          Leave out each workload that must work in all its pods, such as a web server or a database.\n\
          If you leave out one that runs injected, all its replicas start as plain workers \
          (docs/kubernetes/install.md#pods-without-a-candidate-all-work).",

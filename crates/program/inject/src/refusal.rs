@@ -108,7 +108,7 @@ pub enum Refusal {
     KeyPrefixChanged { old: String, new: String, keep: String, remedy: String },
     #[error(
         "{} would send requests to standbys, in which the work does not run. Give one of these flags:\n  \
-         --traffic all keeps the output of earlier versions: requests that reach a standby fail.\n  \
+         --traffic all leaves the Service as it is: requests that reach a standby fail.\n  \
          --traffic leader sends requests only to the leader, and adds a Role that a namespace's admin cannot create. \
          A leader that runs already needs its label first: \
          `{label_command}`.{}\n  \

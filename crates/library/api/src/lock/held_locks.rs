@@ -17,9 +17,6 @@ use super::{IfHeld, Lock, LockBuilder, is_try_lock};
 use crate::error::NotAcquired;
 use crate::leadership::Leadership;
 
-/// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_api::lock::own";
-
 /// The delay before the deadlock warning. Short work in another task can release the lock within this time,
 /// and a developer still sees the warning promptly.
 const WARN_AFTER: Duration = Duration::from_secs(1);
@@ -109,7 +106,7 @@ impl LockBuilder {
             && self.own_terms() == Some(before)
             && let Ok(election) = self.candidate.lock_name()
         {
-            warn!(target: LOG_TARGET, %election,
+            warn!(%election,
                 "possible deadlock: this task waits for a lock that it has taken itself and not released; locks are \
                  not re-entrant, so pass the `Lock` on instead of taking it again");
         }

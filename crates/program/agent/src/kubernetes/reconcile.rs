@@ -11,9 +11,6 @@ use tokio::sync::watch;
 use super::api_client::RequestError;
 use super::backoff::JitteredBackoff;
 
-/// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_agent::kubernetes::follow";
-
 /// The delay before a withdrawn object is checked again. By then, requests sent before the withdrawal have
 /// arrived or never will.
 const WITHDRAWAL_RECHECK_DELAY: Duration = REQUEST_TIMEOUT.saturating_mul(2);
@@ -212,7 +209,7 @@ impl ErrorTracker {
         }
         self.metrics_sink
             .record(MetricEvent::PublisherFailing { publisher: self.publisher, is_failing: false });
-        tracing::info!(target: LOG_TARGET, election = %self.election, gate = self.publisher.word(),
+        tracing::info!(election = %self.election, gate = self.publisher.word(),
             "the Kubernetes object is up to date again");
     }
 
@@ -224,7 +221,7 @@ impl ErrorTracker {
         }
         self.metrics_sink
             .record(MetricEvent::PublisherFailing { publisher: self.publisher, is_failing: true });
-        tracing::warn!(target: LOG_TARGET, election = %self.election, gate = self.publisher.word(),
+        tracing::warn!(election = %self.election, gate = self.publisher.word(),
             kind = error.kind.word(), error = %error.text,
             "cannot update the Kubernetes object; trying again. Leadership does not depend on it");
     }

@@ -23,9 +23,6 @@ use quorate_work_contract::{Claim, Watchdog};
 use super::Leadership;
 use crate::guardian::DeadlineSender;
 
-/// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_supervisor::command::fence";
-
 thread_local! {
     /// The timer of a candidate without a command. Its election and its watchdog run on one thread, and both
     /// arm the timer. They cannot share it otherwise, because an election must be `Send`, and a timer is not.
@@ -85,7 +82,7 @@ impl KillTimer {
 
     pub(super) fn disarm_or_log(&mut self) {
         if let Err(error) = self.disarm() {
-            tracing::error!(target: LOG_TARGET, %error,
+            tracing::error!(%error,
                 "cannot stop the timer that kills the command in time");
         }
     }

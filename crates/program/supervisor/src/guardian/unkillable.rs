@@ -14,9 +14,6 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getppid};
 
-/// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_supervisor::guardian::last_resort";
-
 /// The advice that is logged when `exec` has no permission to signal its work.
 pub(crate) const KILL_PERMISSION_REMEDY: &str = "run exec as root with the capability KILL (in a pod: securityContext.capabilities.add), and \
     change the user inside the command; write `sudo quorate exec`, not `quorate exec -- sudo`";
@@ -45,14 +42,12 @@ impl UnkillableProcessAction {
                 let can_log = can_log_without_waiting();
                 if can_log && processes.is_empty() {
                     tracing::error!(
-                        target: LOG_TARGET,
                         remedy = HIDDEN_PROCESS_REMEDY,
                         "processes of the command cannot be found: exiting, which ends them in a container or a system \
                         service with KillMode=mixed. Anywhere else, kill them now"
                     );
                 } else if can_log {
                     tracing::error!(
-                        target: LOG_TARGET,
                         processes = processes.len(),
                         first_pid = processes.first().map(|pid| pid.as_raw()),
                         remedy = KILL_PERMISSION_REMEDY,

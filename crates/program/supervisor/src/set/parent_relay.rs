@@ -27,9 +27,6 @@ use crate::command::{Election, Leadership};
 use crate::guardian::{DeadlineSender, StopListener, StopSignalSource};
 use crate::processes;
 
-/// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_supervisor::set::follow";
-
 /// Why a child process cannot run the command that its parent assigns.
 #[derive(Debug, thiserror::Error)]
 pub enum ParentRelayError {
@@ -245,7 +242,6 @@ impl ParentRelay {
                 self.stop(EndReason::Lost);
                 self.shutdown.cancel();
                 tracing::debug!(
-                    target: LOG_TARGET,
                     election = self.leadership.election(),
                     term = self.term,
                     "ending: the parent process has closed the connection"

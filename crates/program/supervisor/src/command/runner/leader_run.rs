@@ -22,9 +22,6 @@ use crate::command::probes::ProbeFailure;
 use crate::guardian::container_stop_signal;
 use crate::processes::Descendants;
 
-/// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_supervisor::command::runner::term";
-
 /// The state of one run of the command on the leader, until all its processes have exited.
 pub(super) struct LeaderRun {
     plan: Rc<CommandPlan>,
@@ -67,7 +64,7 @@ impl LeaderRun {
         let child = match started {
             Ok(child) => child,
             Err(error) => {
-                tracing::error!(target: LOG_TARGET, %election, term, %error,
+                tracing::error!(%election, term, %error,
                     "the command cannot be started: handing over");
                 kill_timer.disarm_or_log();
                 link.report(Report::Unhealthy(term, FailureCause::NotStarted));
@@ -76,7 +73,7 @@ impl LeaderRun {
             }
         };
 
-        tracing::info!(target: LOG_TARGET, %election, term, pid = child.pid.as_raw(), "command started");
+        tracing::info!(%election, term, pid = child.pid.as_raw(), "command started");
         let state = if plan.lifecycle.has_readiness() { WorkState::Starting } else { WorkState::Ready };
         link.report(Report::Work(term, state));
         let work = ProcessTree::new(child, &election, Some(term), now);
@@ -122,7 +119,7 @@ impl LeaderRun {
         if self.work.exit_status.is_some() {
             self.pre_stop = None;
         } else if self.hook_deadline().is_some_and(|end| !now.at.is_before(end)) {
-            tracing::warn!(target: LOG_TARGET, election = %self.link.name(), term = self.lease.term,
+            tracing::warn!(election = %self.link.name(), term = self.lease.term,
                 "the preStop hook is cut short: the time to stop or the lease is nearly over");
             self.send_stop_signal();
         }
@@ -130,7 +127,7 @@ impl LeaderRun {
         if self.may_miss_kill_deadline(now.at) && cpu::throttling().is_some() {
             policy.kill_or_exit(&mut self.work, KillReason::HardDeadline, now.at, self.lease.exit_timeout());
             self.tighten_kill_deadline(KillDeadline::after(now.at, Duration::ZERO));
-            tracing::warn!(target: LOG_TARGET, election = %self.link.name(), term = self.lease.term,
+            tracing::warn!(election = %self.link.name(), term = self.lease.term,
                 "killed the work without its stop grace: under CPU throttling, exec may not run again before the lease \
                  ends; raise or remove the CPU limit");
         }
@@ -188,7 +185,7 @@ impl LeaderRun {
         if self.children_deadline.is_none() {
             self.work.forward(signal, clock::now().at);
         } else if stops_standby(signal) {
-            tracing::info!(target: LOG_TARGET, signal = signal.as_str(), "shutting down");
+            tracing::info!(signal = signal.as_str(), "shutting down");
             self.shutdown.cancel();
         }
     }
@@ -197,7 +194,7 @@ impl LeaderRun {
     /// kill forward.
     fn stop(&mut self, reason: EndReason, kill_deadline: KillDeadline, spawner: &Spawner) {
         if self.reason.is_none() && self.work.exit_status.is_none() {
-            tracing::info!(target: LOG_TARGET, election = %self.link.name(), reason = end_reason_str(reason),
+            tracing::info!(election = %self.link.name(), reason = end_reason_str(reason),
                 "stopping the work");
             self.reason = Some(reason);
             self.work.stop_cause = self.work.stop_cause.or(self.stop_cause(reason));
@@ -220,7 +217,6 @@ impl LeaderRun {
         self.tighten_kill_deadline(kill_deadline);
         let kill_at = self.kill_deadline.unwrap_or(kill_deadline).effective_kill_time(&self.lease.claim);
         tracing::debug!(
-            target: LOG_TARGET,
             election = self.link.name(),
             term = self.lease.term,
             reason = end_reason_str(reason),
@@ -256,7 +252,7 @@ impl LeaderRun {
     ) {
         let now = clock::now().at;
         let pause = policy.backoffs.exit.next_delay(now.observer_elapsed(self.work.started_at));
-        tracing::warn!(target: LOG_TARGET, election = %self.link.name(), term = self.lease.term,
+        tracing::warn!(election = %self.link.name(), term = self.lease.term,
             why = failure.why, pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
         self.work.has_failed_probe = true;
         self.link.report(Report::Unhealthy(self.lease.term, failure.cause));
@@ -270,7 +266,7 @@ impl LeaderRun {
     /// stopping, only brings the kill forward.
     fn stop_at_max_hold(&mut self, now: Moment) {
         if self.kill_deadline.is_none() {
-            tracing::warn!(target: LOG_TARGET, election = %self.link.name(), term = self.lease.term,
+            tracing::warn!(election = %self.link.name(), term = self.lease.term,
                 hold_at_most_ms = self.plan.rules.hold_at_most.map(whole_ms),
                 "stopping the command: it has run for as long as --hold-at-most allows");
             self.work.is_past_max_hold = true;

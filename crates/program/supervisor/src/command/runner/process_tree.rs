@@ -22,9 +22,6 @@ use crate::processes::{self, Descendant, Descendants, ProcessExit, SignalOutcome
 /// The reason that is logged when leftover processes are stopped after their timeout.
 pub(super) const CHILDREN_TIMEOUT_REASON: &str = "children_timeout";
 
-/// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_supervisor::command::runner::work";
-
 /// The time between two sweeps that kill descendants. A process that is forked during one sweep is found by
 /// the next.
 pub(super) const KILL_RETRY_INTERVAL: Duration = Duration::from_millis(5);
@@ -159,7 +156,6 @@ impl ProcessTree {
         // Resume the process, because a suspended process cannot handle the stop signal.
         let _ = self.signal(Signal::SIGCONT);
         tracing::debug!(
-            target: LOG_TARGET,
             election = self.election,
             term = self.term,
             signal = stop_signal.as_str(),
@@ -174,7 +170,6 @@ impl ProcessTree {
         // Ignore errors, because the command may be exiting.
         let _ = self.signal(signal);
         tracing::debug!(
-            target: LOG_TARGET,
             election = self.election,
             term = self.term,
             signal = signal.as_str(),
@@ -232,7 +227,7 @@ impl ProcessTree {
             (reason == CHILDREN_TIMEOUT_REASON)
                 .then_some("let the command wait for them or end them, or raise --children-timeout")
         };
-        tracing::warn!(target: LOG_TARGET, election = %self.election, term = self.term, reason,
+        tracing::warn!(election = %self.election, term = self.term, reason,
             processes = processes.join(", "), remedy,
             "stopping the processes that the command left behind: their work may be incomplete");
     }
@@ -283,14 +278,12 @@ impl ProcessTree {
 
         if self.has_signalled_all && self.next_orphan_scan.is_some() {
             tracing::info!(
-                target: LOG_TARGET,
                 election = self.election,
                 term = self.term,
                 "asking all remaining processes to stop: they are killed within timing.stopGrace"
             );
         } else if !due.is_empty() {
             tracing::debug!(
-                target: LOG_TARGET,
                 election = self.election,
                 term = self.term,
                 signal = stop_signal.as_str(),
@@ -316,7 +309,6 @@ impl ProcessTree {
         if self.killed_at.is_none() {
             self.was_kill_denied = killed.found > 0 && killed.unkillable.len() == killed.found;
             tracing::debug!(
-                target: LOG_TARGET,
                 election = self.election,
                 term = self.term,
                 reason = reason.as_str(),
@@ -329,7 +321,6 @@ impl ProcessTree {
         if !self.has_logged_survivors && now.observer_elapsed(since) > timeout {
             self.has_logged_survivors = true;
             tracing::error!(
-                target: LOG_TARGET,
                 term = self.term,
                 processes = killed.found,
                 remedy = killed.may_have_missed_some.then_some(HIDDEN_PROCESS_REMEDY),

@@ -8,9 +8,6 @@ use quorate_proto::{Moment, Term};
 use crate::guardian::unkillable::KILL_PERMISSION_REMEDY;
 use crate::processes;
 
-/// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_supervisor::command::runner::rights";
-
 const CAP_KILL: u64 = 1 << 5;
 const CAP_SETUID: u64 = 1 << 7;
 /// The bounds of the interval between permission checks. The interval equals the command's age, because most
@@ -47,7 +44,6 @@ impl SignalPermissionMonitor {
     pub(super) fn log_refused(&mut self, processes: usize) {
         if processes > 0 && !std::mem::replace(&mut self.has_logged, true) {
             tracing::error!(
-                target: LOG_TARGET,
                 term = self.term,
                 processes,
                 remedy = KILL_PERMISSION_REMEDY,
