@@ -172,7 +172,11 @@ mod tests {
         let mut all =
             [led("a", 0, 10, 7.0), led("b", 1, 2, 8.0), led("a", 14, 20, 10_200.0), led("a", 20, 30, 0.4)];
         all.iter_mut().zip(1..).for_each(|(tenure, term)| tenure.term = term);
-        assert_eq!(crate::leaderless_time_before(&all, "a", 3), Some(4000.0), "as a switchover reports it");
+        assert_eq!(
+            crate::switchover::leaderless_time_before(&all, "a", 3),
+            Some(4000.0),
+            "as a switchover reports it"
+        );
         reconcile_gaps(&mut all);
         assert_eq!(all.map(|tenure| tenure.nobody_led_ms), [7.0, 8.0, 4000.0, 0.4].map(Some));
     }

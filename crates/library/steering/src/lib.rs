@@ -70,14 +70,12 @@ pub use self::roster::stops::SlowStop;
 pub use self::roster::store::RosterStore;
 pub use self::roster::{CandidateStatus, LeaderWork, Roster};
 pub use self::set_status::{ElectionStatus, SetStatus};
+pub use self::switchover::outcome::{SwitchoverObserver, confirm_switchover, wait_for_switchover};
 pub use self::switchover::queue::{SwitchoverQueue, switchover_channel};
 pub use self::switchover::refusal::SwitchoverError;
 pub use self::switchover::standing::StandingRequest;
-pub use self::switchover::work_wait::{AwaitedWork, WorkOutcome, unready_leader};
-pub use self::switchover::{
-    Succession, SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, begin as begin_switchover,
-    leaderless_time_before,
-};
+pub use self::switchover::work_wait::WorkOutcome;
+pub use self::switchover::{SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, begin as begin_switchover};
 
 #[cfg(test)]
 mod tests;

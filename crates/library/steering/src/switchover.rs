@@ -1,5 +1,6 @@
 //! Begins a switchover: checks that the chosen candidate is able to lead, and notifies the others.
 
+pub(crate) mod outcome;
 pub(crate) mod queue;
 pub(crate) mod refusal;
 pub(crate) mod standing;
@@ -69,17 +70,17 @@ impl SwitchoverPlan {
 }
 
 /// The leaders and the work state that were observed after a switchover.
-pub struct Succession<'a> {
+struct Succession<'a> {
     /// The name of the election.
-    pub election: &'a str,
+    election: &'a str,
     /// The first leader after the one that handed over.
-    pub next: &'a Leader,
+    next: &'a Leader,
     /// Who leads now; `None` only if it is certain that nobody does.
-    pub present: Option<&'a Leader>,
+    present: Option<&'a Leader>,
     /// The leaderships of the election.
-    pub history: &'a [HistoryEntry],
+    history: &'a [HistoryEntry],
     /// The outcome of the chosen candidate's work, if that candidate took over.
-    pub work: WorkOutcome,
+    work: WorkOutcome,
 }
 
 /// How a switchover ended.
@@ -90,17 +91,20 @@ pub struct SwitchoverOutcome {
     pub message: String,
     /// For how many milliseconds nobody led, if that is known.
     pub nobody_led_ms: Option<f64>,
+    /// Who leads now.
+    pub leader: Option<Leader>,
+    /// The outcome of the chosen candidate's work, if that candidate took over.
+    pub work: WorkOutcome,
 }
 
 impl Succession<'_> {
-    /// How many terms a caller follows at most. Each may turn out to be a
+    /// How many terms a switchover follows at most. Each may turn out to be a
     /// [failed attempt](Self::was_failed_attempt).
-    pub const MAX_TERMS: usize = 4;
+    const MAX_TERMS: usize = 4;
 
     /// Whether `next` vanished without leading, so that the outcome depends on a later term. At the voters
     /// the grants of an attempt look like a lease, but only a leader writes to the history.
-    #[must_use]
-    pub fn was_failed_attempt(&self) -> bool {
+    fn was_failed_attempt(&self) -> bool {
         let term = self.next.term;
         let is_gone =
             self.work == WorkOutcome::Ended || self.present.is_none_or(|leader| leader.term != term);
@@ -108,8 +112,7 @@ impl Succession<'_> {
     }
 
     /// Compares the observed succession with `plan`.
-    #[must_use]
-    pub fn outcome(&self, plan: &SwitchoverPlan) -> SwitchoverOutcome {
+    fn outcome(&self, plan: &SwitchoverPlan) -> SwitchoverOutcome {
         let SwitchoverPlan { from, to, .. } = plan;
         let name = |leader: &Leader| leader.identity.clone().unwrap_or_else(|| "unknown".to_owned());
         let nobody_led_ms = leaderless_time_before(self.history, self.election, self.next.term);
@@ -140,7 +143,7 @@ impl Succession<'_> {
             (false, format!("{} did not take over in time: {took_over}", to.identity))
         };
 
-        SwitchoverOutcome { is_done, message, nobody_led_ms }
+        SwitchoverOutcome { is_done, message, nobody_led_ms, leader: self.present.cloned(), work: self.work }
     }
 }
 
@@ -241,8 +244,7 @@ pub(crate) async fn publish(
 }
 
 /// How long nobody had led before this term, as `quorate history` shows it. `history` may be in any order.
-#[must_use]
-pub fn leaderless_time_before(history: &[HistoryEntry], election: &str, term: Term) -> Option<f64> {
+pub(crate) fn leaderless_time_before(history: &[HistoryEntry], election: &str, term: Term) -> Option<f64> {
     let mut own: Vec<HistoryEntry> = history.iter().filter(|one| one.election == election).cloned().collect();
     own.sort_by_key(|one| one.term);
     crate::history::reconcile_gaps(&mut own);

@@ -36,8 +36,7 @@ impl WorkOutcome {
     }
 
     /// Adds what is wrong with the work, if anything, to a message about its leader.
-    #[must_use]
-    pub fn append_work_problem(self, message: &str) -> String {
+    pub(super) fn append_work_problem(self, message: &str) -> String {
         match self {
             Self::Ready => message.to_owned(),
             Self::NotYet(WorkState::Ready) => format!("{message}; but its revision is not proven yet"),
@@ -48,7 +47,7 @@ impl WorkOutcome {
 }
 
 /// The leader's status, if its work is not ready yet.
-pub async fn unready_leader(
+pub(super) async fn unready_leader(
     roster_store: &RosterStore,
     election: &str,
     leader: &Leader,
@@ -61,24 +60,24 @@ pub async fn unready_leader(
 
 /// Identifies the leadership whose work a caller waits for.
 #[derive(Clone, Copy)]
-pub struct AwaitedWork<'a> {
+pub(super) struct AwaitedWork<'a> {
     /// The list of candidates in which the leader publishes the state of its work.
-    pub roster_store: &'a RosterStore,
+    pub(super) roster_store: &'a RosterStore,
     /// The name of the election.
-    pub election: &'a str,
+    pub(super) election: &'a str,
     /// The [ID](crate::CandidateStatus::id) of the presumed leader. A namesake that lists the term takes its
     /// place.
-    pub candidate: &'a str,
+    pub(super) candidate: &'a str,
     /// The leader, with its term.
-    pub leader: &'a Leader,
+    pub(super) leader: &'a Leader,
     /// The term has only just begun, so a published status that omits the term may predate it.
-    pub is_new: bool,
+    pub(super) is_new: bool,
 }
 
 impl AwaitedWork<'_> {
     /// Returns when the work is ready or has ended, or after `timeout`. `still_leads` says whether the term
     /// may go on.
-    pub async fn outcome<F: Future<Output = bool>>(
+    pub(super) async fn outcome<F: Future<Output = bool>>(
         self,
         timeout: Duration,
         still_leads: impl Fn() -> F,

@@ -1,6 +1,8 @@
 //! `POST /switchover?to=NAME`, at any candidate: hands over to NAME. `&election=` names an election of a set.
 //! Allowed to the same clients as `POST /resign`.
 
+use std::convert::Infallible;
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,10 +12,11 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use quorate_host::clock;
 use quorate_http::server::{Connection, Peer};
+use quorate_proto::Term;
 use quorate_runtime::{HistoryEntry, Leader};
 use quorate_steering::{
-    AwaitedWork, CandidateStatus, ElectionEntry, StandingRequest, Succession, SwitchoverError,
-    SwitchoverPlan, SwitchoverRequest, WorkOutcome, leaderless_time_before, unready_leader,
+    ElectionEntry, RosterStore, StandingRequest, SwitchoverError, SwitchoverObserver, SwitchoverOutcome,
+    SwitchoverPlan, SwitchoverRequest, WorkOutcome, confirm_switchover, wait_for_switchover,
 };
 use url::form_urlencoded;
 
@@ -25,8 +28,6 @@ use super::routes::text_response;
 /// How long a request waits for the next leader, and then for its work, before the response says what is
 /// missing.
 const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
-/// How long to wait for the next leader to record the length of the leaderless gap.
-const LEADERLESS_GAP_REPORT_TIMEOUT: Duration = Duration::from_millis(2500);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) async fn switchover(
@@ -54,121 +55,84 @@ async fn perform_switchover(entry: &ElectionEntry, peer: Peer, query: &str) -> R
         Peer::Socket => "a client of the socket".to_owned(),
     };
 
-    let plan = match entry
-        .switchovers
-        .switch(&entry.handle, SwitchoverRequest { to, by, is_dry_run: dry_run })
-        .await
-    {
-        Ok(plan) => plan,
-        Err(reported @ SwitchoverError::LeadsAlready(_)) => {
-            if let Some(stop) = entry.leader_work(&entry.handle.view(), clock::now().at).slow_stop {
-                return text_response(StatusCode::CONFLICT, format!("{reported}; but {stop}"));
+    let request = SwitchoverRequest { to, by, is_dry_run: dry_run };
+    let mut observer = ViewReader(entry);
+    match entry.switchovers.switch(&entry.handle, request).await {
+        Ok(plan) if dry_run => text_response(StatusCode::OK, plan.message()),
+        Ok(plan) => match wait_for_switchover(&mut observer, &plan).await {
+            Ok(Some(outcome)) => outcome_response(outcome),
+            Ok(None) => text_response(StatusCode::ACCEPTED, explain_delay(entry, &plan.from).await),
+        },
+        Err(already @ SwitchoverError::LeadsAlready(_)) => {
+            let slow_stop = entry.leader_work(&entry.handle.view(), clock::now().at).slow_stop;
+            let message = &already.to_string();
+            outcome_response(confirm_switchover(&observer, leader(entry), slow_stop, message, dry_run).await)
+        }
+        Err(refusal) => text_response(StatusCode::CONFLICT, refusal.to_string()),
+    }
+}
+
+fn leader(entry: &ElectionEntry) -> Option<Leader> {
+    entry.handle.view().leader(clock::now().at)
+}
+
+/// Follows a switchover in this candidate's view of the election.
+struct ViewReader<'a>(&'a ElectionEntry);
+
+impl SwitchoverObserver for ViewReader<'_> {
+    type Error = Infallible;
+
+    fn election(&self) -> &str {
+        self.0.name()
+    }
+
+    fn ready_timeout(&self) -> Duration {
+        HANDOVER_TIMEOUT
+    }
+
+    async fn next_leader(&mut self, _: &SwitchoverPlan, after: Term) -> Result<Option<Leader>, Infallible> {
+        let polling = async {
+            loop {
+                match leader(self.0) {
+                    Some(next) if next.term > after => return next,
+                    _ => tokio::time::sleep(POLL_INTERVAL).await,
+                }
             }
-            let work = if dry_run { WorkOutcome::Ready } else { wait_for_current_work(entry).await };
-            return text_response(
-                status_code(work == WorkOutcome::Ready, work),
-                work.append_work_problem(&reported.to_string()),
-            );
-        }
-        Err(refusal) => return text_response(StatusCode::CONFLICT, refusal.to_string()),
-    };
-
-    if dry_run {
-        return text_response(StatusCode::OK, plan.message());
-    }
-    wait_for_outcome_response(entry, &plan).await
-}
-
-/// Waits for the next leader and its work.
-async fn wait_for_outcome_response(entry: &ElectionEntry, plan: &SwitchoverPlan) -> Response {
-    let handle = &entry.handle;
-    let election = &handle.candidate_info().election;
-    let mut response = None;
-    let mut last_term = plan.from.term;
-
-    for _ in 0..Succession::MAX_TERMS {
-        let next = || handle.view().leader(clock::now().at).filter(|leader| leader.term > last_term);
-        let Some(next) = poll_until_some(HANDOVER_TIMEOUT, next).await else { break };
-        let work = work_outcome(entry, &plan.to, &next, true).await;
-        if work == WorkOutcome::Ended {
-            let has_reason = |tenure: &HistoryEntry| tenure.term == next.term && tenure.ended.is_some();
-            poll_until_some(LEADERLESS_GAP_REPORT_TIMEOUT, || {
-                handle.view().steering.history.iter().any(has_reason).then_some(())
-            })
-            .await;
-        }
-
-        let gap = || leaderless_time_before(&handle.view().steering.history, election, next.term);
-        poll_until_some(LEADERLESS_GAP_REPORT_TIMEOUT, gap).await;
-
-        let view = handle.view();
-        let present = view.leader(clock::now().at);
-        let history = &view.steering.history;
-        let succession = Succession { election, next: &next, present: present.as_ref(), history, work };
-        let outcome = succession.outcome(plan);
-        response = Some(text_response(status_code(outcome.is_done, work), outcome.message));
-        if !succession.was_failed_attempt() {
-            break;
-        }
-        last_term = next.term;
+        };
+        Ok(tokio::time::timeout(HANDOVER_TIMEOUT, polling).await.ok())
     }
 
-    match response {
-        Some(response) => response,
-        None => text_response(StatusCode::ACCEPTED, explain_delay(entry, &plan.from).await),
+    fn leader_or(&self, _: &Leader) -> impl Future<Output = Option<Leader>> {
+        ready(leader(self.0))
+    }
+
+    fn history(&self) -> impl Future<Output = Vec<HistoryEntry>> {
+        ready(self.0.handle.view().steering.history.to_vec())
+    }
+
+    fn roster_store(&self, _: &Leader) -> impl Future<Output = Option<RosterStore>> {
+        ready(self.0.switchovers.roster_store())
     }
 }
 
-/// Why no other candidate has taken over from `leader` yet.
-async fn explain_delay(entry: &ElectionEntry, leader: &Leader) -> String {
-    let still_leads = entry.handle.view().leader(clock::now().at).is_some_and(|now| now.term == leader.term);
-    if still_leads
+/// Why no other candidate has taken over from `former` yet.
+async fn explain_delay(entry: &ElectionEntry, former: &Leader) -> String {
+    if leader(entry).is_some_and(|now| now.term == former.term)
         && let Some(roster_store) = entry.switchovers.roster_store()
-        && let Some(request) = StandingRequest::read(&roster_store, entry.name(), leader).await
+        && let Some(request) = StandingRequest::read(&roster_store, entry.name(), former).await
     {
         return request.to_string();
     }
     "nobody has taken over yet: the chosen candidate has dropped out, or `quorate status` says why".to_owned()
 }
 
-fn status_code(is_done: bool, work: WorkOutcome) -> StatusCode {
-    match (is_done, work) {
+fn outcome_response(outcome: SwitchoverOutcome) -> Response {
+    let code = match (outcome.is_done, outcome.work) {
         (true, _) => StatusCode::OK,
         (false, WorkOutcome::NotYet(_)) => StatusCode::ACCEPTED,
         (false, _) => StatusCode::CONFLICT,
-    }
-}
-
-/// Waits until the current leader's work is ready. Used if the chosen candidate already leads.
-async fn wait_for_current_work(entry: &ElectionEntry) -> WorkOutcome {
-    let Some(leader) = entry.handle.view().leader(clock::now().at) else { return WorkOutcome::Ended };
-    let Some(roster_store) = entry.switchovers.roster_store() else { return WorkOutcome::Ready };
-    match unready_leader(&roster_store, &entry.handle.candidate_info().election, &leader).await {
-        Some(chosen) => work_outcome(entry, &chosen, &leader, false).await,
-        None => WorkOutcome::Ready,
-    }
-}
-
-/// Waits for the work of the chosen candidate, if that is the next leader.
-async fn work_outcome(
-    entry: &ElectionEntry,
-    chosen: &CandidateStatus,
-    next: &Leader,
-    is_new: bool,
-) -> WorkOutcome {
-    if next.identity.as_ref() != Some(&chosen.identity) {
-        return WorkOutcome::Ready;
-    }
-    let Some(roster_store) = &entry.switchovers.roster_store() else {
-        return WorkOutcome::Ready;
     };
-    let election = &entry.handle.candidate_info().election;
-    let awaited = AwaitedWork { roster_store, election, candidate: &chosen.id, leader: next, is_new };
-    let still_leads = || {
-        let leader = entry.handle.view().leader(clock::now().at);
-        std::future::ready(leader.is_some_and(|leader| leader.term == next.term))
-    };
-    awaited.outcome(HANDOVER_TIMEOUT, still_leads).await
+    text_response(code, outcome.message)
 }
 
 /// Parses the query into the next leader's identity and the dry-run flag; `None` if the query is invalid.
@@ -184,19 +148,6 @@ fn parse_query(query: &str) -> Option<(String, bool)> {
         }
     }
     to.map(|to| (to, dry_run))
-}
-
-/// Calls `poll` until it returns something; `None` if that takes longer than `timeout`.
-async fn poll_until_some<T>(timeout: Duration, poll: impl Fn() -> Option<T>) -> Option<T> {
-    let polling = async {
-        loop {
-            match poll() {
-                Some(seen) => return seen,
-                None => tokio::time::sleep(POLL_INTERVAL).await,
-            }
-        }
-    };
-    tokio::time::timeout(timeout, polling).await.ok()
 }
 
 #[cfg(test)]
