@@ -1,6 +1,7 @@
 //! The shared client of the commands that read or write notes, such as pauses, which the voters store for all
 //! candidates.
 
+use std::iter::zip;
 use std::time::Duration;
 use std::{env, fmt};
 
@@ -11,6 +12,7 @@ use quorate_runtime::{Leader, printable};
 use quorate_steering::{NoteStore, OperatorRequests, RequestStore, unreadable_voters};
 use rustix::process::geteuid;
 
+use crate::status::remarks;
 use crate::status::report::{Report, State};
 use crate::status::voter::VoterCondition;
 use crate::voters::VoterClients;
@@ -100,17 +102,16 @@ impl AdminClient {
     /// If some servers belong to another list of voters or are duplicates, and fewer than a quorum of the
     /// rest can vote.
     pub(crate) async fn verify_voters(&self) -> Result<Report, QuorumError> {
-        let report = self.poll().await;
-        let wrong = report
-            .voter
-            .iter()
-            .filter(|one| matches!(one.state, VoterCondition::Mismatch | VoterCondition::Duplicate));
-        let prefixes: Vec<_> = wrong.map(|voter| format!("{}: ", voter.name)).collect();
-        if prefixes.is_empty() || report.list.is_quorum(report.members) {
+        let polls = self.voters.poll().await;
+        let report = Report::new(&self.election, &polls);
+        let wrong: Vec<_> = zip(&polls, &report.voter)
+            .filter(|(_, voter)| matches!(voter.state, VoterCondition::Mismatch | VoterCondition::Duplicate))
+            .flat_map(|(poll, voter)| remarks::about_voter(poll, voter.state, &polls))
+            .collect();
+        if wrong.is_empty() || report.list.is_quorum(report.members) {
             return Ok(report);
         }
-        let concerns_wrong_voter = |remark: &String| prefixes.iter().any(|prefix| remark.starts_with(prefix));
-        Err(QuorumError::OtherVoters(report.remarks.into_iter().filter(concerns_wrong_voter).collect()))
+        Err(QuorumError::OtherVoters(wrong))
     }
 
     /// The election names of all slots that `exec --limit` could use, because the voters do not know the

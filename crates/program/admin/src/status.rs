@@ -13,7 +13,7 @@ pub(crate) mod groups;
 mod lease_holders;
 pub(crate) mod long_ttl;
 mod poller;
-mod remarks;
+pub(crate) mod remarks;
 pub(crate) mod report;
 #[cfg(test)]
 mod tests;

@@ -9,7 +9,12 @@ use crate::wording::REVOKE_ACCESS_REMEDY;
 
 /// Builds the messages about all voters. Each message begins with the voter's name.
 pub(super) fn remarks(polls: &[PollResult], conditions: &[VoterCondition]) -> Vec<String> {
-    collect_remarks(polls, conditions, |index| condition_remark(&polls[index], conditions[index], polls))
+    polls.iter().zip(conditions).flat_map(|(poll, &condition)| about_voter(poll, condition, polls)).collect()
+}
+
+/// Builds the messages about the voter of `poll`, which is one of `polls`.
+pub(crate) fn about_voter(poll: &PollResult, condition: VoterCondition, polls: &[PollResult]) -> Vec<String> {
+    collect_remarks(poll, condition, condition_remark(poll, condition, polls))
 }
 
 /// Like [`remarks`], but for the table: a voter that is expected to have no data is not reported as a problem.
@@ -18,22 +23,22 @@ pub(super) fn table_remarks(
     conditions: &[VoterCondition],
     are_voters_new: bool,
 ) -> Vec<String> {
-    let condition_remark = |index: usize| {
-        let poll = &polls[index];
+    let about_voter = |(index, (poll, &condition)): (usize, (&PollResult, &VoterCondition))| {
         let list = poll.lists.list();
         let is_awaited =
             ChangeRole::of(index, list) == ChangeRole::New && list.version().stage == ListStage::Former;
-        match conditions[index] {
+        let first = match condition {
             VoterCondition::Amnesia | VoterCondition::Joining if are_voters_new => None,
             VoterCondition::Amnesia | VoterCondition::Joining if is_awaited => {
                 Some("is new; a candidate with both lists lets it join within about one TTL".to_owned())
             }
             condition => condition_remark(poll, condition, polls),
-        }
+        };
+        collect_remarks(poll, condition, first)
     };
     let first_start = "This is normal at the first start. Otherwise check keyPrefix: if it is right, Quorate's data in Redis has been lost.";
     let first_start = are_voters_new.then(|| first_start.to_owned());
-    first_start.into_iter().chain(collect_remarks(polls, conditions, condition_remark)).collect()
+    first_start.into_iter().chain(polls.iter().zip(conditions).enumerate().flat_map(about_voter)).collect()
 }
 
 /// A message for each voter that may vote but has not fully recovered, so that restarting another voter is
@@ -52,26 +57,17 @@ pub(super) fn incomplete_recovery_remarks(
     members.filter_map(|(poll, _)| remark(poll)).collect()
 }
 
-/// Builds the messages about all voters. `condition_remark` takes a voter's index, and returns the message
-/// about its ability to vote.
-fn collect_remarks(
-    polls: &[PollResult],
-    conditions: &[VoterCondition],
-    condition_remark: impl Fn(usize) -> Option<String>,
-) -> Vec<String> {
-    let remarks_of = |(index, (poll, condition)): (usize, (&PollResult, &VoterCondition))| {
-        let mut remarks = Vec::new();
-        remarks.extend(condition_remark(index));
-        if *condition != VoterCondition::Retired {
-            remarks.extend(poll.dead_node_remedy.clone());
-            remarks.extend(remedy_for_other_list(poll));
-            remarks.extend(lease_key_remark(poll));
-            remarks.extend(eviction_remark(poll));
-            remarks.extend(single_voter_warning(poll));
-        }
-        remarks.into_iter().map(|remark| format!("{}: {remark}", poll.name)).collect::<Vec<_>>()
-    };
-    polls.iter().zip(conditions).enumerate().flat_map(remarks_of).collect()
+/// Builds the messages about one voter. The `first` is about its ability to vote.
+fn collect_remarks(poll: &PollResult, condition: VoterCondition, first: Option<String>) -> Vec<String> {
+    let mut remarks = Vec::from_iter(first);
+    if condition != VoterCondition::Retired {
+        remarks.extend(poll.dead_node_remedy.clone());
+        remarks.extend(remedy_for_other_list(poll));
+        remarks.extend(lease_key_remark(poll));
+        remarks.extend(eviction_remark(poll));
+        remarks.extend(single_voter_warning(poll));
+    }
+    remarks.into_iter().map(|remark| format!("{}: {remark}", poll.name)).collect()
 }
 
 /// Warns about the limits of running with a single voter.
