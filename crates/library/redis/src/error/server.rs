@@ -41,7 +41,10 @@ impl VoterError {
             .unwrap_or(VoterErrorKind::Other);
         let missing_acl_rule =
             (kind == VoterErrorKind::NoPerm).then(|| missing_permission(message)).flatten();
-        let cause = (kind == VoterErrorKind::NoPerm && detail.contains("key")).then_some(Cause::KeyDenied);
+        // The refusal of a command names the user, who may be called `keycloak`.
+        let denies_key =
+            kind == VoterErrorKind::NoPerm && missing_acl_rule.is_none() && detail.contains("key");
+        let cause = denies_key.then_some(Cause::KeyDenied);
         let remedy = remedy_from_message(&whole).map(str::to_owned);
         // The server's own text is long, and explains `HELLO` to the authors of clients.
         let detail = if kind == VoterErrorKind::NoAuth { String::new() } else { detail };
@@ -163,6 +166,14 @@ mod tests {
         let wrapped = "Error running script (call to f_5a): @user_script:12: @user_script: 12: The user executing \
                        the script can't run this command or subcommand";
         assert_eq!(VoterError::from_server_error("ERR", wrapped).kind, VoterErrorKind::NoPerm);
+    }
+
+    #[test]
+    fn user_name_is_not_taken_for_denied_key() {
+        let denies_key =
+            |message| VoterError::from_server_error("NOPERM", message).has_cause(Cause::KeyDenied);
+        assert!(!denies_key("User keycloak has no permissions to run the 'evalsha' command"));
+        assert!(denies_key("User keycloak has no permissions to access the 'quorate:memory' key"));
     }
 
     #[test]
