@@ -102,11 +102,26 @@ fn lead_example_finishes_running_action_before_handover() {
 
 /// The tests above run the file, and so these copies of it.
 #[test]
-fn first_example_of_manual_and_api_is_lead_example() {
+fn manual_and_api_show_whole_lead_example() {
     let (_, program) = include_str!("../../examples/lead.rs").split_once("\n\n").unwrap();
-    assert_eq!(blocks("libraries/rust.md", "rust")[0], program);
+    assert!(blocks("libraries/rust.md", "rust").iter().any(|block| block == program));
     let api = include_str!("../../src/lib.rs").replace("//! ", "").replace("//!", "");
     assert_eq!(api.split("```").nth(1).unwrap().strip_prefix("no_run\n"), Some(program));
+}
+
+#[test]
+fn rust_blocks_of_guide_are_parts_of_examples() {
+    let unindented = |code: &str| code.lines().map(str::trim).collect::<Vec<_>>().join("\n");
+    let examples = [
+        include_str!("../../examples/controller.rs"),
+        include_str!("../../examples/lead.rs"),
+        include_str!("../../examples/lock.rs"),
+    ]
+    .map(unindented);
+    for block in blocks("libraries/rust.md", "rust") {
+        let code = unindented(&block);
+        assert!(examples.iter().any(|example| example.contains(&code)), "in no example:\n{block}");
+    }
 }
 
 #[test]

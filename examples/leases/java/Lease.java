@@ -13,7 +13,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.regex.Pattern;
 
-/** A client of {@code quorate agent} for Java 25 and later, on Linux. It follows the four rules of docs/libraries/http.md. */
+/** A client of {@code quorate agent} for Java 25 and later, on Linux. It follows the four rules of docs/appendix/http-client.md. */
 public final class Lease {
     private static final long CAMPAIGN_WAIT_MS = 60_000;
     private static final long CAMPAIGN_INTERVAL_MS = 1000;

@@ -1,4 +1,4 @@
-// A client of `quorate agent` for Node.js 26 and later, on Linux. It follows the four rules of docs/libraries/http.md.
+// A client of `quorate agent` for Node.js 26 and later, on Linux. It follows the four rules of docs/appendix/http-client.md.
 // Keep it out of bundles: the watchdog thread loads this file again.
 
 import { randomUUID } from "node:crypto";

@@ -1,4 +1,4 @@
-"""A client of `quorate agent` that follows the four rules of docs/libraries/http.md."""
+"""A client of `quorate agent` that follows the four rules of docs/appendix/http-client.md."""
 
 import contextlib, faulthandler, http.client, itertools, json, os, secrets, socket, sys, time
 from collections.abc import Callable
