@@ -112,7 +112,7 @@ fn worker_job_server_and_agent_output_matches_guides() {
 
         let lease = DocumentedOutput::on("libraries/http.md", "lease");
         run_and_compare(&machine, &lease);
-        stdout_of(&mut machine.shell(&format!("set -e\n{}", blocks("libraries/http.md", "sh")[2])));
+        stdout_of(&mut machine.shell(&format!("set -e\n{}", blocks("appendix/http-client.md", "sh")[0])));
         let take = lease.commands().lines().next().unwrap();
         let holder = DocumentedOutput::on("libraries/http.md", "holder");
         holder.assert_eventually_matches(|| {
