@@ -56,22 +56,23 @@ impl Promises {
 
 impl PromiseHandle {
     /// Returns the term in which a client may begin an action at `now`, if any, and records that the action
-    /// may last for `time`.
+    /// may last for `time`. Refuses a `time` above the stop grace.
     #[must_use]
     pub fn make(&self, now: Moment, time: Duration) -> Option<Term> {
         let term = self.0.claim().filter(|claim| claim.is_before_soft_deadline(now))?.term;
         let record = |promises: &mut Promises| promises.extend(now.plus(time));
-        (time.is_zero() || self.record(now, term, record)).then_some(term)
+        (time.is_zero() || self.record(now, term, time, record)).then_some(term)
     }
 
     /// Promises `time` after the result is dropped, if a client may begin actions in `term`. A handover
-    /// cancels `disconnect` if the result is not dropped soon enough.
+    /// cancels `disconnect` if the result is not dropped soon enough. Refuses a `time` above the stop grace.
     #[must_use]
     pub fn open(&self, term: Term, time: Duration, disconnect: &CancellationToken) -> Option<OpenPromise> {
         let now = clock::now();
         // After a refusal, the client waits for `safe`, which follows only a reported jeopardy.
         self.0.shared.report_jeopardy(now);
-        self.record(now.at, term, |promises| promises.open.push(disconnect.clone())).then(|| OpenPromise {
+        let record = |promises: &mut Promises| promises.open.push(disconnect.clone());
+        self.record(now.at, term, time, record).then(|| OpenPromise {
             handle: self.clone(),
             time,
             disconnect: disconnect.clone(),
@@ -79,8 +80,9 @@ impl PromiseHandle {
     }
 
     /// Keeps the lease for `time` from now, for a client that has just stopped being shown the leadership.
+    /// No client may rely on more than the stop grace, so the lease is kept no longer than that.
     pub fn extend(&self, time: Duration) {
-        let until = clock::now().at.plus(time);
+        let until = clock::now().at.plus(time.min(self.max_time()));
         self.0.shared.update(|view| view.observations.promises.extend(until));
     }
 
@@ -104,9 +106,17 @@ impl PromiseHandle {
         }
     }
 
-    /// Applies `change` if a client may begin an action in `term` at `now`. The check and the change share a
-    /// lock with [`Self::close`], so no handover comes between them.
-    fn record(&self, now: Moment, term: Term, change: impl FnOnce(&mut Promises)) -> bool {
+    /// The longest promise: only the stop grace is sure to be left of a lease before its soft deadline.
+    fn max_time(&self) -> Duration {
+        self.0.candidate_info().margins.stop_grace
+    }
+
+    /// Applies `change` if a client may begin an action of `time` in `term` at `now`. The check and the change
+    /// share a lock with [`Self::close`], so no handover comes between them.
+    fn record(&self, now: Moment, term: Term, time: Duration, change: impl FnOnce(&mut Promises)) -> bool {
+        if time > self.max_time() {
+            return false;
+        }
         let cause = "a client may rely on promised time; clients that only watch ask with forMs=0";
         if self.0.shared.ballot_note.close(&self.0.candidate_info().election, cause).is_err() {
             return false;
@@ -152,5 +162,56 @@ impl Drop for OpenPromise {
             }
         });
         shared.notify_deadlines();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{CandidateInfo, DriverHandle, ElectionReason, Margins};
+
+    const STOP_GRACE: Duration = Duration::from_secs(3);
+    const TOO_LONG: Duration = Duration::from_millis(3001);
+
+    fn promises_of_term_7() -> PromiseHandle {
+        let ttl = Duration::from_hours(1);
+        let margins = Margins { stop_grace: STOP_GRACE, fence_margin: Duration::ZERO };
+        let now = clock::now();
+        let handle =
+            DriverHandle::new(CandidateInfo { margins, ..CandidateInfo::example("orders", ttl) }, now);
+        handle.elected(now, 7, now.at.plus(ttl), ElectionReason::Vacant);
+        handle.for_work().promises()
+    }
+
+    fn promised_until(promises: &PromiseHandle) -> Option<Moment> {
+        promises.0.view().observations.promises.until
+    }
+
+    #[test]
+    fn make_refuses_more_than_stop_grace() {
+        let promises = promises_of_term_7();
+        let now = clock::now().at;
+        assert_eq!(promises.make(now, TOO_LONG), None);
+        assert_eq!(promised_until(&promises), None);
+        assert_eq!(promises.make(now, STOP_GRACE), Some(7));
+        assert_eq!(promised_until(&promises), Some(now.plus(STOP_GRACE)));
+    }
+
+    #[test]
+    fn open_refuses_more_than_stop_grace() {
+        let promises = promises_of_term_7();
+        let disconnect = CancellationToken::new();
+        assert!(promises.open(7, TOO_LONG, &disconnect).is_none());
+        assert!(promises.open(7, STOP_GRACE, &disconnect).is_some());
+    }
+
+    #[test]
+    fn extend_keeps_lease_for_at_most_stop_grace() {
+        let promises = promises_of_term_7();
+        let earliest = clock::now().at.plus(STOP_GRACE);
+        promises.extend(STOP_GRACE * 100);
+        let latest = clock::now().at.plus(STOP_GRACE);
+        let until = promised_until(&promises);
+        assert!(until.is_some_and(|until| earliest.is_at_or_before(until) && until.is_at_or_before(latest)));
     }
 }
