@@ -12,8 +12,10 @@ mod families;
 mod history;
 mod leases;
 mod load;
+mod scrape;
 mod series;
 mod timed_counter;
+mod voters;
 mod work;
 
 use std::collections::BTreeMap;
@@ -23,24 +25,37 @@ use prometheus::proto::{LabelPair, Metric, MetricFamily, MetricType};
 use prometheus::{Registry, TextEncoder};
 use quorate_host::clock;
 
-use self::elections::ElectionSeries;
+use self::elections::Leaderless;
 use self::families::Families;
 pub use self::leases::{LeaseFailure, LeaseKind, LeaseMetrics, LockMetricsSink};
+use self::scrape::Scrape;
 use self::series::Series;
 use crate::admission::Admission;
 use crate::report::metrics_sink::MetricsSink;
+use crate::report::status::VoterStatus;
 use crate::state::candidate_info::CandidateInfo;
 use crate::state::handle::ElectionHandle;
 
 /// The metrics of this process.
 pub struct Metrics {
+    info: CandidateInfo,
+    /// The size of the largest set whose elections have series under their own names.
+    max_elections_with_own_series: usize,
     registry: Registry,
     families: Families,
     series: Arc<Series>,
-    elections: Mutex<ElectionSeries>,
+    last_scrape: Mutex<LastScrape>,
     /// The source of the voters' state while an agent takes part in no election.
     idle_poll_handle: Option<ElectionHandle>,
     admission: Option<Admission>,
+}
+
+/// What one scrape leaves for the next.
+#[derive(Default)]
+struct LastScrape {
+    leaderless: Leaderless,
+    /// Shown again while a set is empty, because no election then polls the voters.
+    voters: Option<Vec<VoterStatus>>,
 }
 
 impl Metrics {
@@ -58,8 +73,16 @@ impl Metrics {
         let families = Families::register(&registry)?;
         families.build_info.get_metric_with_label_values(&[env!("CARGO_PKG_VERSION")])?.set(1.0);
         let series = Arc::new(Series::new(&families, info)?);
-        let elections = Mutex::new(ElectionSeries::new(&families, info, max_elections_with_own_series)?);
-        Ok(Self { registry, families, series, elections, idle_poll_handle: None, admission: None })
+        Ok(Self {
+            info: info.clone(),
+            max_elections_with_own_series,
+            registry,
+            families,
+            series,
+            last_scrape: Mutex::default(),
+            idle_poll_handle: None,
+            admission: None,
+        })
     }
 
     /// Adds the series of an agent's leases. `idle_poll_handle` supplies the voters' state while the agent
@@ -96,17 +119,36 @@ impl Metrics {
     }
 
     fn gather(&self, elections: &[ElectionHandle]) -> Result<Vec<MetricFamily>, prometheus::Error> {
+        let mut last_scrape = self.last_scrape.lock().unwrap_or_else(PoisonError::into_inner);
         let now = clock::now();
-        self.series.update_gauges(elections, now);
+        // One election is enough, because all elections share the voters.
         if let Some(handle) = elections.first().or(self.idle_poll_handle.as_ref()) {
-            self.series.update_voter_gauges(&self.families, &handle.view(), now);
+            let statuses = last_scrape.voters.insert(handle.view().voter_statuses(now.at));
+            // Retired voters come last in the list, and are not polled. Remove their series, or alerts would
+            // go on reporting them.
+            for retired in self.info.voters.names().iter().skip(statuses.len()) {
+                let Families { voter_sentinels_hidden, voter_address_check_failing, .. } = &self.families;
+                for family in [voter_sentinels_hidden, voter_address_check_failing] {
+                    // An error means that there is no such series.
+                    let _ = family.remove_label_values(&[self.info.election.as_str(), retired]);
+                }
+            }
         }
-        // Keep the lock while gathering, because a concurrent scrape removes and recreates the series of
-        // churn.
-        let mut series = self.elections.lock().unwrap_or_else(PoisonError::into_inner);
-        series.update_gauges(&self.families, elections, now)?;
+
+        let scrape = Scrape::new(&self.info.election);
+        let is_named = elections.len() <= self.max_elections_with_own_series;
+        if is_named {
+            elections::add_own_gauges(&scrape, elections, now.at)?;
+        }
+        elections::add_set_gauges(&scrape, elections, now.at)?;
+        last_scrape.leaderless.add_gauges(&scrape, elections, now.at)?;
+        voters::add_gauges(&scrape, &self.info.voters, last_scrape.voters.as_deref())?;
+        work::add_gauges(&scrape, elections, now.at)?;
+        history::add_gauges(&scrape, elections)?;
+        churn::add_gauges(&scrape, elections, is_named, now)?;
+
         let mut families = self.registry.gather();
-        drop(series);
+        families.extend(scrape.gather());
         families.extend(load::families(self.admission.as_slice())?);
         families.sort_by(|one, other| one.name().cmp(other.name()));
         Ok(families)

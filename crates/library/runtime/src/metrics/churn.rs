@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use quorate_proto::Now;
 
-use super::families::Families;
-use super::series::MetricResult;
+use super::families::MetricResult;
+use super::scrape::{Scrape, term_value};
 use crate::state::handle::ElectionHandle;
 use crate::state::view::CountedChange;
 
@@ -22,22 +22,17 @@ const MAX_IGNORED_LEADER_CHANGES: usize = 20;
 /// series by name at the defaults. The series of the whole set still show any higher count.
 const MAX_SHARD_SERIES: usize = 500;
 
-/// Replaces the series of the set or single election `name`. With `is_named`, each election of a set gets its
-/// own, too.
-pub(super) fn update_gauges(
-    families: &Families,
-    name: &str,
-    elections: &[ElectionHandle],
-    is_named: bool,
-    now: Now,
-) -> MetricResult<()> {
+/// Adds the gauges of the set or single election. With `is_named`, each election of a set gets its own, too.
+#[rustfmt::skip]
+pub(super) fn add_gauges(scrape: &Scrape<'_>, elections: &[ElectionHandle], is_named: bool, now: Now) -> MetricResult<()> {
+    let name = scrape.election;
     let since = Duration::from_micros(now.wall_us).saturating_sub(MAX_AGE);
     let is_single = matches!(elections, [only] if only.candidate_info().election == name);
 
     let mut counted = Vec::new();
     let mut ignored = Vec::new();
     let mut shard_changes = Vec::new();
-    let mut latest_term = 0;
+    let mut latest_term = None;
     for handle in elections {
         let mut changes: Vec<_> =
             handle.view().steering.changes().filter(|change| change.at > since).collect();
@@ -47,42 +42,34 @@ pub(super) fn update_gauges(
         keep_latest(&mut ignored, &others);
 
         if is_single {
-            latest_term = churn.first().map_or(0, |change| change.term);
+            latest_term = churn.first().map(|change| change.term);
         } else if is_named {
             let shard = handle.candidate_info().election.as_str();
             shard_changes.extend(churn.iter().zip(1_usize..).map(|(change, rank)| (shard, rank, *change)));
         }
     }
 
-    #[expect(clippy::cast_precision_loss, reason = "terms are below 2^53")]
-    families.churn_term.get_metric_with_label_values(&[name])?.set(latest_term as f64);
+    scrape.add(&[("quorate_churn_term", term_value(latest_term), "The term whose end was the latest change of a single election that counts as churn; else 0")])?;
 
+    // The prometheus crate identifies a series by its concatenated label values. So the election stands between
+    // rank and shard, or `shard-1` with rank 11 would be the same series as `shard-11` with rank 1.
+    let times = scrape.family("quorate_churn_timestamp_seconds", &["rank", "election", "shard"], "Times of the latest leader changes that count as churn; rank 1 is the newest, and is 0 if there is none")?;
+    let causes = scrape.family("quorate_churn_cause_timestamp_seconds", &["cause", "rank", "election", "shard"], "The times of quorate_churn_timestamp_seconds, each with the cause of its change; no series without a change")?;
     shard_changes.sort_by_key(|(.., change)| Reverse(change.at));
     shard_changes.truncate(MAX_SHARD_SERIES);
-    families.churn.reset();
-    families.churn_cause.reset();
-    families.churn.get_metric_with_label_values(&["1", name, ""])?.set(0.0);
-    for (shard, rank, change) in
-        counted.into_iter().zip(1..).map(|(change, rank)| ("", rank, change)).chain(shard_changes)
-    {
+    times.set(&["1", name, ""], 0.0)?;
+    let set_changes = counted.into_iter().zip(1..).map(|(change, rank)| ("", rank, change));
+    for (shard, rank, change) in set_changes.chain(shard_changes) {
         let rank = rank.to_string();
-        let at = change.at.as_secs_f64();
-        families.churn.get_metric_with_label_values(&[rank.as_str(), name, shard])?.set(at);
-        families
-            .churn_cause
-            .get_metric_with_label_values(&[change.cause.word(), &rank, name, shard])?
-            .set(at);
+        times.set(&[&rank, name, shard], change.at.as_secs_f64())?;
+        causes.set(&[change.cause.word(), &rank, name, shard], change.at.as_secs_f64())?;
     }
 
-    families.ignored_change.reset();
-    families.ignored_change.get_metric_with_label_values(&[name, "1"])?.set(0.0);
+    let ignored_times = scrape.family("quorate_ignored_change_timestamp_seconds", &["election", "rank"], "Times of the latest leader changes that do not count as churn; rank 1 is the newest, and is 0 if there is none")?;
+    ignored_times.set(&[name, "1"], 0.0)?;
     for (change, rank) in ignored.into_iter().zip(1..=MAX_IGNORED_LEADER_CHANGES) {
-        families
-            .ignored_change
-            .get_metric_with_label_values(&[name, &rank.to_string()])?
-            .set(change.at.as_secs_f64());
+        ignored_times.set(&[name, &rank.to_string()], change.at.as_secs_f64())?;
     }
-
     Ok(())
 }
 

@@ -1,186 +1,104 @@
 //! The gauges that each election has under its own name, and the gauges that sum up a set.
 //!
 //! To bound the number of series, a set with more than `max_elections_with_own_series` elections has no
-//! series per election. The series of an election that leaves the set are removed.
+//! series per election.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use prometheus::{Gauge, GaugeVec};
-use quorate_proto::{Moment, Now};
+use quorate_proto::Moment;
 use quorate_redis::without_slot;
 
-use super::churn;
-use super::families::Families;
-use super::series::{MetricResult, bool_value};
-use crate::report::status::Phase;
-use crate::state::candidate_info::CandidateInfo;
+use super::families::MetricResult;
+use super::scrape::{Scrape, bool_value, count_value, term_value};
+use crate::report::status::{InertReason, Pause, Phase};
 use crate::state::handle::ElectionHandle;
 use crate::state::view::ElectionView;
 
-pub(super) struct ElectionSeries {
-    /// The name of the set, or of the single election.
-    name: String,
-    size: Gauge,
-    led: Gauge,
-    highest_term: Gauge,
-    able: Gauge,
-    able_elsewhere: Gauge,
-    unable_elsewhere: Gauge,
-    leaderless: Gauge,
-    leaderless_time: Gauge,
-    reserved: Gauge,
-    /// The size of the largest set whose elections have series under their own names.
-    max_elections_with_own_series: usize,
-    last_scrape: BTreeMap<String, LastScrape>,
-}
-
-/// The state of an election that is kept between two scrapes.
+/// For each election without a leader, the time of the first scrape that saw none.
 #[derive(Default)]
-struct LastScrape {
-    per_election: Option<PerElectionSeries>,
-    leaderless_since: Option<Moment>,
-}
+pub(super) struct Leaderless(BTreeMap<String, Moment>);
 
-struct PerElectionSeries {
-    is_leader: Gauge,
-    master_status: Gauge,
-    leader_tenure: Gauge,
-    term: Gauge,
-    observed_leader: Gauge,
-}
+/// Adds the gauges that each of `elections` has under its own name.
+#[rustfmt::skip]
+pub(super) fn add_own_gauges(scrape: &Scrape<'_>, elections: &[ElectionHandle], now: Moment) -> MetricResult<()> {
+    let is_leader = scrape.family("quorate_is_leader", &["election"], "1 while this candidate holds a valid lease, else 0; computed at the scrape")?;
+    // Other Kubernetes controllers use this name and label.
+    let master_status = scrape.family("leader_election_master_status", &["name"], "The same as quorate_is_leader; the election is in the label")?;
+    let tenure = scrape.family("quorate_leader_tenure_seconds", &["election"], "How long this candidate has led without interruption; 0 on a standby")?;
+    let term = scrape.family("quorate_term", &["election"], "The term of the leader that this candidate knows, itself included; 0: none")?;
+    let observed_leader = scrape.family("quorate_observed_leader", &["election"], "1 while this candidate leads or sees a live leader anywhere, else 0")?;
 
-impl ElectionSeries {
-    pub(super) fn new(
-        families: &Families,
-        info: &CandidateInfo,
-        max_elections_with_own_series: usize,
-    ) -> MetricResult<Self> {
-        let gauge = |family: &GaugeVec| family.get_metric_with_label_values(&[&info.election]);
-        let elsewhere =
-            |state| families.other_clusters.get_metric_with_label_values(&[info.election.as_str(), state]);
-        Ok(Self {
-            name: info.election.clone(),
-            size: gauge(&families.set_size)?,
-            led: gauge(&families.set_led)?,
-            highest_term: gauge(&families.set_highest_term)?,
-            able: gauge(&families.set_able)?,
-            able_elsewhere: elsewhere("able")?,
-            unable_elsewhere: elsewhere("unable")?,
-            leaderless: gauge(&families.set_leaderless)?,
-            leaderless_time: gauge(&families.set_leaderless_time)?,
-            reserved: gauge(&families.set_reserved)?,
-            max_elections_with_own_series,
-            last_scrape: BTreeMap::new(),
-        })
+    for view in elections.iter().map(ElectionHandle::view) {
+        let name = [view.info.election.as_str()];
+        let claim = view.valid_claim(now);
+        is_leader.set(&name, bool_value(claim.is_some()))?;
+        master_status.set(&name, bool_value(claim.is_some()))?;
+        tenure.set(&name, claim.map_or(0.0, |claim| now.leader_elapsed(claim.since).as_secs_f64()))?;
+        term.set(&name, term_value(view.leader(now).map(|leader| leader.term)))?;
+        observed_leader.set(&name, bool_value(is_led(&view, now)))?;
     }
+    Ok(())
+}
 
-    pub(super) fn update_gauges(
-        &mut self,
-        families: &Families,
-        elections: &[ElectionHandle],
-        now: Now,
-    ) -> MetricResult<()> {
-        let is_named = elections.len() <= self.max_elections_with_own_series;
-        churn::update_gauges(families, &self.name, elections, is_named, now)?;
+/// Adds the gauges that sum up `elections`. A gauge that is no count shows the worst value of any election.
+#[rustfmt::skip]
+pub(super) fn add_set_gauges(scrape: &Scrape<'_>, elections: &[ElectionHandle], now: Moment) -> MetricResult<()> {
+    let views = || elections.iter().map(ElectionHandle::view);
+    let led = || views().filter(|view| view.holds(now));
+    let highest_term = views().filter_map(|view| Some(view.leader(now)?.term)).max();
+    let able = views().filter(|view| can_lead(view, now)).count();
+    let reserved = views().filter(|view| view.is_reserved(now)).count();
+    let validity = led().map(|view| view.remaining(now)).min().unwrap_or_default();
+    let voters_held = led().map(|view| view.voters_held(now)).min().unwrap_or_default();
+    let pauses: Vec<_> = views().filter_map(|view| view.steering.pause.clone()).collect();
+    let paused_until = pauses.iter().map(Pause::until_seconds).fold(0.0, f64::max);
+    scrape.add(&[
+        ("quorate_set_size", count_value(elections.len()), "The number of elections that this candidate takes part in"),
+        ("quorate_set_led", count_value(led().count()), "The number of elections that this candidate leads"),
+        ("quorate_set_highest_term", term_value(highest_term), "The highest term of the present leaders that this candidate knows in its elections; 0: none"),
+        ("quorate_set_able", count_value(able), "The number of elections that this candidate leads, or could take over now"),
+        ("quorate_set_reserved", count_value(reserved), "The number of elections that this candidate sees held on the former server of a voter's address"),
+        ("quorate_validity_remaining_seconds", validity.as_secs_f64(), "The remaining time of this candidate's lease; 0 on a standby"),
+        ("quorate_voters_held", count_value(voters_held), "The number of voters that count towards this candidate's lease; 0 on a standby"),
+        ("quorate_paused", bool_value(!pauses.is_empty()), "1 while this candidate knows that the election is paused, or one of the set, so that nobody leads; else 0"),
+        ("quorate_paused_until_timestamp_seconds", paused_until, "When the pause ends, in seconds since 1970, by the clock of the host that requested it; 0 without a pause"),
+    ])?;
 
-        let mut before = std::mem::take(&mut self.last_scrape);
-        let led = elections.iter().filter(|handle| handle.holds(now.at)).count();
+    let reasons: Vec<_> = views().filter_map(|view| view.inert_reason()).collect();
+    let inert = InertReason::ALL.iter().map(|reason| (reason.word(), bool_value(reasons.contains(reason))));
+    scrape.add_by("quorate_inert", "reason", inert, "1 while this candidate may not be elected for this reason, else 0")?;
+
+    // An agent may also have elections that only its own cluster takes part in.
+    let elsewhere = views().map(|view| view.steering.other_clusters);
+    let elsewhere = elsewhere.max_by_key(|count| (count.able, count.unable)).unwrap_or_default();
+    let elsewhere = [("able", f64::from(elsewhere.able)), ("unable", f64::from(elsewhere.unable))];
+    scrape.add_by("quorate_other_cluster_candidates", "state", elsewhere, "The number of candidates that are known to run in other clusters, by whether they could lead")
+}
+
+impl Leaderless {
+    /// Finds the elections that have no leader at `now`, and adds the gauges about them.
+    #[rustfmt::skip]
+    pub(super) fn add_gauges(&mut self, scrape: &Scrape<'_>, elections: &[ElectionHandle], now: Moment) -> MetricResult<()> {
         // `exec --limit` is an upper bound, so a process that holds a slot does not count free slots as
         // leaderless.
-        let has_slot = led > 0 && elections.iter().any(is_extra_slot);
-
-        let views = || elections.iter().map(ElectionHandle::view);
-        let mut leaderless = 0;
-        let mut highest_term = None;
-        let mut longest_leaderless = Duration::ZERO;
-
-        for view in views() {
+        let has_slot = elections.iter().any(|handle| handle.holds(now)) && elections.iter().any(is_extra_slot);
+        let views = elections.iter().map(ElectionHandle::view);
+        let before = std::mem::take(&mut self.0);
+        for view in views.filter(|view| !is_led(view, now) && !view.steering.is_paused() && !has_slot) {
             let name = &view.info.election;
-            let mut last_scrape = before.remove(name).unwrap_or_default();
-            if is_named && last_scrape.per_election.is_none() {
-                last_scrape.per_election = Some(PerElectionSeries::new(families, name)?);
-            } else if !is_named && last_scrape.per_election.take().is_some() {
-                PerElectionSeries::remove(families, name);
-            }
-
-            let term = view.leader(now.at).map(|leader| leader.term);
-            highest_term = highest_term.max(term);
-            let is_led = term.is_some() || view.sees_renewals(now.at) || view.is_reserved(now.at);
-            let is_leaderless = !is_led && !view.steering.is_paused() && !has_slot;
-            last_scrape.leaderless_since =
-                is_leaderless.then(|| last_scrape.leaderless_since.unwrap_or(now.at));
-            if let Some(since) = last_scrape.leaderless_since {
-                leaderless += 1;
-                longest_leaderless = longest_leaderless.max(now.at.observer_elapsed(since));
-            }
-
-            if let Some(per_election) = &last_scrape.per_election {
-                per_election.update_gauges(&view, term, now.at);
-                per_election.observed_leader.set(bool_value(is_led));
-            }
-            self.last_scrape.insert(name.clone(), last_scrape);
+            self.0.insert(name.clone(), before.get(name).copied().unwrap_or(now));
         }
 
-        for (name, _) in before.iter().filter(|(_, last_scrape)| last_scrape.per_election.is_some()) {
-            PerElectionSeries::remove(families, name);
-        }
-
-        self.size.set(count(elections.len()));
-        self.led.set(count(led));
-        self.highest_term.set(term_value(highest_term));
-        self.able.set(count(views().filter(|view| can_lead(view, now.at)).count()));
-
-        // An agent may also have elections that only its own cluster takes part in.
-        let elsewhere = views().map(|view| view.steering.other_clusters);
-        let elsewhere = elsewhere.max_by_key(|count| (count.able, count.unable)).unwrap_or_default();
-        self.able_elsewhere.set(elsewhere.able.into());
-        self.unable_elsewhere.set(elsewhere.unable.into());
-
-        self.reserved.set(count(views().filter(|view| view.is_reserved(now.at)).count()));
-        self.leaderless.set(count(leaderless));
-        self.leaderless_time.set(longest_leaderless.as_secs_f64());
-        Ok(())
+        let longest = self.0.values().map(|&since| now.observer_elapsed(since)).max().unwrap_or_default();
+        scrape.add(&[
+            ("quorate_set_leaderless", count_value(self.0.len()), "The number of elections for which this candidate sees no live leader anywhere, except for paused ones"),
+            ("quorate_set_leaderless_seconds", longest.as_secs_f64(), "The longest time that any of this candidate's elections has been without a leader, counted from the first scrape that saw none; 0 if all have a leader"),
+        ])
     }
 }
 
-impl PerElectionSeries {
-    fn new(families: &Families, election: &str) -> MetricResult<Self> {
-        let [is_leader, master_status, leader_tenure, term, observed_leader] =
-            Self::families(families).map(|family| family.get_metric_with_label_values(&[election]));
-        Ok(Self {
-            is_leader: is_leader?,
-            master_status: master_status?,
-            leader_tenure: leader_tenure?,
-            term: term?,
-            observed_leader: observed_leader?,
-        })
-    }
-
-    fn remove(families: &Families, election: &str) {
-        for family in Self::families(families) {
-            // An error means that there is no such series.
-            let _ = family.remove_label_values(&[election]);
-        }
-    }
-
-    fn families(families: &Families) -> [&GaugeVec; 5] {
-        let Families { is_leader, master_status, leader_tenure, term, observed_leader, .. } = families;
-        [is_leader, master_status, leader_tenure, term, observed_leader]
-    }
-
-    fn update_gauges(&self, view: &ElectionView, term: Option<u64>, now: Moment) {
-        let claim = view.valid_claim(now);
-        self.is_leader.set(bool_value(claim.is_some()));
-        self.master_status.set(bool_value(claim.is_some()));
-        self.leader_tenure.set(claim.map_or(0.0, |claim| now.leader_elapsed(claim.since).as_secs_f64()));
-        self.term.set(term_value(term));
-    }
-}
-
-#[expect(clippy::cast_precision_loss, reason = "terms stay below 2^53, which a double carries exactly")]
-fn term_value(term: Option<u64>) -> f64 {
-    term.map_or(0.0, |term| term as f64)
+fn is_led(view: &ElectionView, now: Moment) -> bool {
+    view.leader(now).is_some() || view.sees_renewals(now) || view.is_reserved(now)
 }
 
 fn is_extra_slot(handle: &ElectionHandle) -> bool {
@@ -193,8 +111,4 @@ fn is_extra_slot(handle: &ElectionHandle) -> bool {
 fn can_lead(view: &ElectionView, now: Moment) -> bool {
     let is_campaigning = view.phase(now) != Phase::Resigned && !view.has_failed_work(now);
     view.holds(now) || is_campaigning && view.is_able() && view.has_quorum() && view.inert_reason().is_none()
-}
-
-pub(super) fn count(number: usize) -> f64 {
-    u32::try_from(number).map_or(f64::NAN, f64::from)
 }

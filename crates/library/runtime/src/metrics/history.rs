@@ -5,10 +5,8 @@
 
 use std::time::Duration;
 
-use prometheus::{Gauge, GaugeVec};
-
-use super::families::Families;
-use super::series::MetricResult;
+use super::families::MetricResult;
+use super::scrape::Scrape;
 use crate::report::history::{Ending, EndingKind, HistoryEntry};
 use crate::state::handle::ElectionHandle;
 
@@ -19,50 +17,27 @@ const RECENT_EVENT_COUNT: usize = 10;
 /// Times in seconds since 1970, latest first, padded with 0.
 type RecentEventTimes = [f64; RECENT_EVENT_COUNT];
 
-pub(super) struct HistorySeries {
-    unplanned_changes: Vec<Gauge>,
-    failures: Vec<Gauge>,
-}
+/// Adds the gauges. For a set, series N shows the latest time at which any election had its Nth most recent
+/// change. The number of series within the alert's window is then the count of the election that changed most
+/// often, and a crash that moves many elections counts once.
+#[rustfmt::skip]
+pub(super) fn add_gauges(scrape: &Scrape<'_>, elections: &[ElectionHandle]) -> MetricResult<()> {
+    let ranked = |times: RecentEventTimes| (1..=RECENT_EVENT_COUNT).map(|rank| rank.to_string()).zip(times);
 
-impl HistorySeries {
-    pub(super) fn new(families: &Families, election: &str) -> MetricResult<Self> {
-        let ranks = |family: &GaugeVec| {
-            (1..=RECENT_EVENT_COUNT)
-                .map(|rank| family.get_metric_with_label_values(&[election, &rank.to_string()]))
-                .collect::<MetricResult<_>>()
-        };
-        Ok(Self {
-            unplanned_changes: ranks(&families.unplanned_change)?,
-            failures: ranks(&families.recent_failure)?,
-        })
-    }
-
-    /// Updates the series. For a set, series N shows the latest time at which any election had its Nth most
-    /// recent change. The number of series within the alert's window is then the count of the election that
-    /// changed most often, and a crash that moves many elections counts once.
-    pub(super) fn update_gauges(&self, elections: &[ElectionHandle]) {
-        let mut latest = RecentEventTimes::default();
-        for view in elections.iter().map(ElectionHandle::view) {
-            let times = unplanned_ends(&view.steering.history, view.info.ttl);
-            for (latest, time) in latest.iter_mut().zip(times) {
-                *latest = latest.max(time);
-            }
+    let mut latest = RecentEventTimes::default();
+    for view in elections.iter().map(ElectionHandle::view) {
+        let times = unplanned_ends(&view.steering.history, view.info.ttl);
+        for (latest, time) in latest.iter_mut().zip(times) {
+            *latest = latest.max(time);
         }
-        set_ranks(&self.unplanned_changes, latest);
-        let failures = match elections {
-            [only] => {
-                end_times(only.view().steering.history.iter().filter(|led| led.ended == Some(Ending::Failed)))
-            }
-            _ => RecentEventTimes::default(),
-        };
-        set_ranks(&self.failures, failures);
     }
-}
+    scrape.add_by("quorate_unplanned_change_timestamp_seconds", "rank", ranked(latest), "End times of the latest leaderships that ended by a crash, a lost lease, or failed or unready work, from the voters' history (rank 1 is the newest); else 0")?;
 
-fn set_ranks(ranks: &[Gauge], times: RecentEventTimes) {
-    for (series, time) in ranks.iter().zip(times) {
-        series.set(time);
-    }
+    let failures = match elections {
+        [only] => end_times(only.view().steering.history.iter().filter(|led| led.ended == Some(Ending::Failed))),
+        _ => RecentEventTimes::default(),
+    };
+    scrape.add_by("quorate_recent_failure_timestamp_seconds", "rank", ranked(failures), "End times of the latest leaderships of a single election whose work failed, from the voters' history (rank 1 is the newest); else 0")
 }
 
 fn unplanned_ends(history: &[HistoryEntry], ttl: Duration) -> RecentEventTimes {

@@ -1,49 +1,29 @@
-//! The series of a single election, or the shared series of a set. Each is looked up once, so that counting
-//! cannot fail.
+//! The series that events update, of a single election or of a whole set. Each is looked up once, so that
+//! counting cannot fail.
 
 use std::time::Duration;
 
 use prometheus::{Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec};
 use quorate_host::clock;
-use quorate_proto::{END_REASONS, EndReason, Now, ResetKind, VoterIndex};
+use quorate_proto::{END_REASONS, EndReason, ResetKind, VoterIndex};
 use quorate_redis::VoterErrorKind;
 use quorate_work_contract::WorkEnd;
 
-use super::families::Families;
-use super::history::HistorySeries;
+use super::families::{Families, MetricResult};
+use super::scrape::bool_value;
 use super::timed_counter::TimestampedCounter;
-use super::work::WorkSeries;
 use crate::report::metrics_sink::{
     AttemptResult, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_reason_str, reset_kind_str,
 };
 use crate::report::publisher_labels::{PublisherErrorKind, PublisherName};
-use crate::report::shared_node::shared_node;
-use crate::report::status::{ForeignKey, InertReason, Pause, VoterStanding};
-use crate::report::voter_change::{VoterChangeStage, voter_change};
 use crate::state::candidate_info::CandidateInfo;
-use crate::state::handle::ElectionHandle;
-use crate::state::view::ElectionView;
 
 const RESETS: [ResetKind; 3] = [ResetKind::First, ResetKind::Forgotten, ResetKind::Unreadable];
-const STAGES: [VoterChangeStage; 3] =
-    [VoterChangeStage::Prepared, VoterChangeStage::Joint, VoterChangeStage::Finished];
-
-pub(super) type MetricResult<T> = Result<T, prometheus::Error>;
 
 /// One series for each value of a label whose values are fixed.
 type SeriesByLabel<K, T> = Vec<(K, T)>;
 
 pub(super) struct Series {
-    info: CandidateInfo,
-    voter_count: Gauge,
-    quorum: Gauge,
-    voter_change: SeriesByLabel<VoterChangeStage, Gauge>,
-    validity_remaining: Gauge,
-    inert: SeriesByLabel<InertReason, Gauge>,
-    paused: Gauge,
-    paused_until: Gauge,
-    voters_held: Gauge,
-    voters_share_node: Gauge,
     won: IntCounter,
     failed: IntCounter,
     elected: SeriesByLabel<ElectionReason, IntCounter>,
@@ -55,8 +35,7 @@ pub(super) struct Series {
     overruns: TimestampedCounter,
     failover: SeriesByLabel<ElectionReason, Histogram>,
     voters: Vec<VoterSeries>,
-    work: WorkSeries,
-    history: HistorySeries,
+    revision_failed: Gauge,
     worker_failures: IntCounter,
     worker_stops: SeriesByLabel<WorkEnd, IntCounter>,
     epoch_resets: SeriesByLabel<ResetKind, TimestampedCounter>,
@@ -74,12 +53,8 @@ struct PublisherSeries {
 }
 
 struct VoterSeries {
-    up: Gauge,
-    joining: Gauge,
-    foreign_key: Gauge,
     sentinels_hidden: Gauge,
     address_check_failing: Gauge,
-    clock_offset: Gauge,
     amnesia: TimestampedCounter,
     request_duration: SeriesByLabel<OperationKind, Histogram>,
     errors: SeriesByLabel<VoterErrorKind, IntCounter>,
@@ -105,20 +80,6 @@ impl Series {
         let end_reasons: Vec<_> = END_REASONS.iter().copied().filter(|why| !is_limit(why)).collect();
 
         Ok(Self {
-            info: info.clone(),
-            voter_count: gauge(&families.voters)?,
-            quorum: gauge(&families.quorum)?,
-            voter_change: series_by_label(&STAGES, |stage| {
-                families.voter_change.get_metric_with_label_values(&[election, stage.word()])
-            })?,
-            validity_remaining: gauge(&families.validity_remaining)?,
-            inert: series_by_label(InertReason::ALL, |why| {
-                families.inert.get_metric_with_label_values(&[election, why.word()])
-            })?,
-            paused: gauge(&families.paused)?,
-            paused_until: gauge(&families.paused_until)?,
-            voters_held: gauge(&families.voters_held)?,
-            voters_share_node: gauge(&families.voters_share_node)?,
             won: by(&families.elections, "won")?,
             failed: by(&families.elections, "failed")?,
             elected: series_by_label(ElectionReason::ALL, |why| {
@@ -139,8 +100,7 @@ impl Series {
                 .iter()
                 .map(|voter| VoterSeries::new(families, election, voter))
                 .collect::<MetricResult<_>>()?,
-            work: WorkSeries::new(families, election)?,
-            history: HistorySeries::new(families, election)?,
+            revision_failed: gauge(&families.revision_failed)?,
             worker_failures: counter(&families.worker_failures)?,
             worker_stops: series_by_label(WorkEnd::ALL, |how| by(&families.worker_stops, how.word()))?,
             epoch_resets: series_by_label(&RESETS, |kind| {
@@ -160,54 +120,6 @@ impl Series {
         })
     }
 
-    /// Updates the gauges from the state of `elections`. For a set, a gauge shows the worst value of any
-    /// election.
-    pub(super) fn update_gauges(&self, elections: &[ElectionHandle], now: Now) {
-        self.work.update_gauges(elections, now.at);
-        self.history.update_gauges(elections);
-        self.voter_count.set(count_value(self.info.voters.list().active_voters().len()));
-        self.quorum.set(count_value(self.info.quorum()));
-        let current_stage = voter_change(&self.info.voters).map(|change| change.stage);
-        self.voter_change
-            .iter()
-            .for_each(|(stage, series)| series.set(bool_value(current_stage == Some(*stage))));
-        let views = || elections.iter().map(ElectionHandle::view);
-        let led = || views().filter(|view| view.holds(now.at));
-        let validity = led().map(|view| view.remaining(now.at)).min();
-        self.validity_remaining.set(validity.unwrap_or_default().as_secs_f64());
-        let held = led().map(|view| view.voters_held(now.at)).min();
-        self.voters_held.set(count_value(held.unwrap_or_default()));
-        let inert_reason: Vec<_> = views().filter_map(|view| view.inert_reason()).collect();
-        self.inert.iter().for_each(|(why, series)| series.set(bool_value(inert_reason.contains(why))));
-        let pauses: Vec<_> = views().filter_map(|view| view.steering.pause.clone()).collect();
-        self.paused.set(bool_value(!pauses.is_empty()));
-        self.paused_until.set(pauses.iter().map(Pause::until_seconds).fold(0.0, f64::max));
-    }
-
-    /// Updates the voters' gauges from one election, because all elections share the voters.
-    pub(super) fn update_voter_gauges(&self, families: &Families, view: &ElectionView, now: Now) {
-        let statuses = view.voter_statuses(now.at);
-        let shared = shared_node(self.info.voters.list(), |voter| statuses.get(voter)?.node.as_deref());
-        self.voters_share_node.set(bool_value(shared.is_some()));
-        // Retired voters come last in the list, and are not polled. Remove their series, or alerts would
-        // report them as down.
-        for retired in self.info.voters.names().iter().skip(statuses.len()) {
-            let Families { voter_up, voter_joining, voter_foreign_key, voter_clock_offset, .. } = families;
-            let hidden = &families.voter_sentinels_hidden;
-            let failing = &families.voter_address_check_failing;
-            for family in [voter_up, voter_joining, voter_foreign_key, voter_clock_offset, hidden, failing] {
-                // An error means that there is no such series.
-                let _ = family.remove_label_values(&[self.info.election.as_str(), retired]);
-            }
-        }
-        for (series, voter) in self.voters.iter().zip(&statuses) {
-            series.up.set(bool_value(voter.reachable));
-            series.joining.set(bool_value(voter.standing == Some(VoterStanding::Joining)));
-            series.foreign_key.set(bool_value(voter.foreign_key.is_some_and(ForeignKey::is_endless)));
-            series.clock_offset.set(voter.clock_offset_ms.unwrap_or(0.0) / 1e3);
-        }
-    }
-
     fn voter(&self, voter: VoterIndex, update: impl FnOnce(&VoterSeries)) {
         if let Some(series) = self.voters.get(voter) {
             update(series);
@@ -219,14 +131,10 @@ impl VoterSeries {
     fn new(families: &Families, election: &str, voter: &str) -> MetricResult<Self> {
         let labels = [election, voter];
         Ok(Self {
-            up: families.voter_up.get_metric_with_label_values(&labels)?,
-            joining: families.voter_joining.get_metric_with_label_values(&labels)?,
-            foreign_key: families.voter_foreign_key.get_metric_with_label_values(&labels)?,
             sentinels_hidden: families.voter_sentinels_hidden.get_metric_with_label_values(&labels)?,
             address_check_failing: families
                 .voter_address_check_failing
                 .get_metric_with_label_values(&labels)?,
-            clock_offset: families.voter_clock_offset.get_metric_with_label_values(&labels)?,
             amnesia: TimestampedCounter::new(&families.voter_amnesia, &families.last_voter_amnesia, &labels)?,
             request_duration: series_by_label(OperationKind::ALL, |operation| {
                 families.voter_request_duration.get_metric_with_label_values(&[
@@ -303,7 +211,7 @@ impl MetricsSink for Series {
             MetricEvent::Recovered => self.recoveries.inc(),
             MetricEvent::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),
             MetricEvent::WorkFailed { .. } => self.worker_failures.inc(),
-            MetricEvent::Revision { has_failed } => self.work.set_revision(has_failed),
+            MetricEvent::Revision { has_failed } => self.revision_failed.set(bool_value(has_failed)),
             // `voter_up` already shows at each scrape whether a quorum responds.
             MetricEvent::Quorum(_) => {}
             MetricEvent::PublisherWrote(publisher) => {
@@ -332,13 +240,4 @@ fn series_by_label<K: Copy, T>(
 
 fn update_series<K: Copy + PartialEq, T>(series: &SeriesByLabel<K, T>, key: K, update: impl Fn(&T)) {
     series.iter().filter(|(known, _)| *known == key).for_each(|(_, series)| update(series));
-}
-
-pub(super) fn bool_value(value: bool) -> f64 {
-    f64::from(u8::from(value))
-}
-
-/// Converts a number of voters, at most 18, to a gauge's value.
-fn count_value(number: usize) -> f64 {
-    u32::try_from(number).map_or(f64::NAN, f64::from)
 }

@@ -58,12 +58,18 @@ fn docs_row(family: &MetricFamily) -> String {
 /// last.
 fn docs_page() -> String {
     let (metrics, elections) = single_election();
-    metrics.render(&elections).unwrap();
+    let mut families = metrics.gather(&elections).unwrap();
     // A cause has a series only with a change.
-    for cause in crate::CauseLabel::ALL {
-        metrics.families.churn_cause.with_label_values(&[cause.word(), "1", "orders", ""]).set(1.0);
-    }
-    let families = metrics.registry.gather();
+    let at = Duration::from_micros(clock::now().wall_us);
+    let with_change = |&cause: &crate::CauseLabel| {
+        let handle = handle(cause.word());
+        handle.for_steering().set_changes(vec![crate::CountedChange { at, term: 7, is_churn: true, cause }]);
+        handle.for_reading()
+    };
+    let changed: Vec<_> = crate::CauseLabel::ALL.iter().map(with_change).collect();
+    let set = Metrics::new(handle("all").candidate_info(), changed.len()).unwrap().gather(&changed).unwrap();
+    families
+        .extend(set.into_iter().filter(|family| family.name() == "quorate_churn_cause_timestamp_seconds"));
     let mut rows: BTreeMap<&str, String> =
         families.iter().map(|family| (family.name(), docs_row(family))).collect();
     let (start, rest) = PAGE.split_once("|---|---|---|---|\n").unwrap();
@@ -85,7 +91,7 @@ fn series_start_at_zero_except_configuration_gauges() {
     let nonzero_series =
         ["ttl_seconds", "start_timestamp", "voters{", "quorum", "build_info", "set_size", "set_leaderless{"];
     for line in text.lines().filter(|line| !line.starts_with('#')) {
-        let may_be_nonzero = nonzero_series.iter().any(|event| line.starts_with(&format!("quorate_{event}")));
+        let may_be_nonzero = nonzero_series.iter().any(|name| line.starts_with(&format!("quorate_{name}")));
         assert!(may_be_nonzero || line.ends_with(" 0"), "{line}");
     }
 }
@@ -163,6 +169,20 @@ fn per_election_series_respect_limit_and_are_removed() {
         let own: String = ["a", "b", "c"].into_iter().filter(|name| has(name)).collect();
         assert_eq!(own, expected, "{text}");
     }
+}
+
+#[test]
+fn empty_set_has_series_of_voters() {
+    let metrics = Metrics::new(handle("all").candidate_info(), 1).unwrap();
+    let ups = |elections: &[ElectionHandle]| {
+        metrics
+            .render(elections)
+            .unwrap()
+            .lines()
+            .filter(|line| line.starts_with("quorate_voter_up{"))
+            .count()
+    };
+    assert_eq!([ups(&[]), ups(&[handle("a").for_reading()]), ups(&[])], [3; 3]);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use std::time::Duration;
 use prometheus::{Gauge, GaugeVec, IntCounter, IntCounterVec};
 use quorate_host::clock;
 
-use super::series::MetricResult;
+use super::families::MetricResult;
 
 pub(super) struct TimestampedCounter {
     count: IntCounter,
