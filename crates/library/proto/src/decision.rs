@@ -1,16 +1,15 @@
 //! A candidate's decisions and their reasons, for a debug log. No rule reads these values.
 //!
-//! [`Candidate::handle_traced`](crate::Candidate::handle_traced) reports the decisions. Voters are shown by
-//! their index in the configuration, from 0.
+//! [`Candidate::handle_traced`](crate::Candidate::handle_traced) reports the decisions.
 
-use std::fmt;
+use std::iter::once;
 use std::time::Duration;
 
 use super::event::{Mismatch, VoterIndex};
 use super::record::{Ballot, Term};
 use super::voter_set::VoterSet;
 
-/// One decision of a candidate. Its `Display` is a complete log message.
+/// One decision of a candidate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Decision {
     /// A standby does not try to be elected now. This is repeated after each round of polls, so log it only
@@ -140,57 +139,62 @@ pub enum AttemptFailure {
     ListChanged,
 }
 
-impl fmt::Display for Decision {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            Self::Wait(reason) => write!(f, "not attempting: {reason}"),
+impl Decision {
+    /// A complete log message. `names` has the names of the voters, by their index.
+    #[must_use]
+    pub fn message(self, names: &[impl AsRef<str>]) -> String {
+        match self {
+            Self::Wait(reason) => format!("not attempting: {}", reason.message(names)),
             Self::AttemptBegan { ballot, proposed_term, is_after_release } => {
                 let cause = if is_after_release { "a release was notified" } else { "a quorum is eligible" };
-                write!(f, "attempt began with ballot {ballot}, proposing term {proposed_term}: {cause}")
+                format!("attempt began with ballot {ballot}, proposing term {proposed_term}: {cause}")
             }
             Self::Granted { voters, term, needs_raise: true } => {
-                write!(f, "voters {voters} granted different terms; raising them to {term}")
+                format!("voters {} granted different terms; raising them to {term}", list(voters, names))
             }
             Self::Granted { voters, term, needs_raise: false } => {
-                write!(f, "voters {voters} granted term {term}; verifying")
+                format!("voters {} granted term {term}; verifying", list(voters, names))
             }
-            Self::Raised { term } => write!(f, "the quorum raised its terms to {term}; verifying"),
-            Self::Verified { term } => write!(f, "the quorum verified term {term}"),
+            Self::Raised { term } => format!("the quorum raised its terms to {term}; verifying"),
+            Self::Verified { term } => format!("the quorum verified term {term}"),
             Self::AttemptFailed { reason, backoff } => {
-                write!(f, "attempt failed: {reason}; backing off for {backoff:.1?}")
+                format!("attempt failed: {}; backing off for {backoff:.1?}", reason.message(names))
             }
         }
     }
 }
 
-impl fmt::Display for WaitReason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            Self::Withdrawn => f.write_str("stopped campaigning"),
-            Self::Halted => f.write_str("halted until an operator resets the voters"),
+impl WaitReason {
+    fn message(self, names: &[impl AsRef<str>]) -> String {
+        match self {
+            Self::Withdrawn => "stopped campaigning".to_owned(),
+            Self::Halted => "halted until an operator resets the voters".to_owned(),
             Self::Inert(Mismatch::Electorate { voter }) => {
-                write!(f, "voter {voter} has data of another list of voters or another format")
+                format!("voter {} has data of another list of voters or another format", name(voter, names))
             }
             Self::Inert(Mismatch::Ttl { voter, theirs, ours }) => {
-                write!(f, "the holder at voter {voter} has a TTL of {theirs:?}, too far from {ours:?}")
+                format!(
+                    "the holder at voter {} has a TTL of {theirs:?}, too far from {ours:?}",
+                    name(voter, names)
+                )
             }
-            Self::ResetDue => {
-                f.write_str("a majority of voters is new or lost its data, and has no floor yet")
+            Self::ResetDue => "a majority of voters is new or lost its data, and has no floor yet".to_owned(),
+            Self::Backoff => "backing off after a failed attempt".to_owned(),
+            Self::Cooldown => "cooling down after resigning".to_owned(),
+            Self::Held { ballot, term } => format!("held by ballot {ballot} with term {term}"),
+            Self::TooFewEligible(eligibility) => {
+                format!("too few eligible voters: {}", eligibility.message(names))
             }
-            Self::Backoff => f.write_str("backing off after a failed attempt"),
-            Self::Cooldown => f.write_str("cooling down after resigning"),
-            Self::Held { ballot, term } => write!(f, "held by ballot {ballot} with term {term}"),
-            Self::TooFewEligible(eligibility) => write!(f, "too few eligible voters: {eligibility}"),
-            Self::Queued => f.write_str("others are ahead in the queue"),
-            Self::Paused => f.write_str("paused, or deferring to others without a limit"),
-            Self::Deferring { by } => write!(f, "deferring to others for {by:?}"),
+            Self::Queued => "others are ahead in the queue".to_owned(),
+            Self::Paused => "paused, or deferring to others without a limit".to_owned(),
+            Self::Deferring { by } => format!("deferring to others for {by:?}"),
         }
     }
 }
 
-impl fmt::Display for VoterEligibility {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { eligible, awaited, unreachable, duplicate, superseded, joining, foreign, held } = *self;
+impl VoterEligibility {
+    fn message(self, names: &[impl AsRef<str>]) -> String {
+        let Self { eligible, awaited, unreachable, duplicate, superseded, joining, foreign, held } = self;
         let obstacles = [
             ("awaiting a poll", awaited),
             ("failing", unreachable),
@@ -200,26 +204,38 @@ impl fmt::Display for VoterEligibility {
             ("locked or reserved by another client", foreign),
             ("still held", held),
         ];
-        write!(f, "eligible {eligible}")?;
-        obstacles
-            .into_iter()
-            .filter(|(_, voters)| !voters.is_empty())
-            .try_for_each(|(obstacle, voters)| write!(f, ", {obstacle} {voters}"))
+        let eligible = list(eligible, names);
+        let shown = obstacles.into_iter().filter(|(_, voters)| !voters.is_empty());
+        let shown = shown.map(|(obstacle, voters)| format!("{obstacle} {}", list(voters, names)));
+        once(format!("eligible {eligible}")).chain(shown).collect::<Vec<_>>().join(", ")
     }
 }
 
-impl fmt::Display for AttemptFailure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            Self::TimedOut { silent } => write!(f, "voters {silent} did not respond in time"),
-            Self::TooSlow => f.write_str("it took as long as the lease would have been valid"),
+impl AttemptFailure {
+    fn message(self, names: &[impl AsRef<str>]) -> String {
+        match self {
+            Self::TimedOut { silent } => format!("voters {} did not respond in time", list(silent, names)),
+            Self::TooSlow => "it took as long as the lease would have been valid".to_owned(),
             Self::NoQuorum { granted, refused } => {
-                write!(f, "no quorum: voters {granted} granted, {refused} refused")
+                format!(
+                    "no quorum: voters {} granted, {} refused",
+                    list(granted, names),
+                    list(refused, names)
+                )
             }
-            Self::NotConfirmed { voter } => write!(f, "voter {voter} did not confirm the term"),
-            Self::Inert => f.write_str("the candidate became inert"),
-            Self::Resigned => f.write_str("asked to resign"),
-            Self::ListChanged => f.write_str("the list of voters changed"),
+            Self::NotConfirmed { voter } => format!("voter {} did not confirm the term", name(voter, names)),
+            Self::Inert => "the candidate became inert".to_owned(),
+            Self::Resigned => "asked to resign".to_owned(),
+            Self::ListChanged => "the list of voters changed".to_owned(),
         }
     }
+}
+
+fn name(voter: VoterIndex, names: &[impl AsRef<str>]) -> &str {
+    names.get(voter).map_or("?", AsRef::as_ref)
+}
+
+/// The names of `voters`, as in `[a, c]`.
+fn list(voters: VoterSet, names: &[impl AsRef<str>]) -> String {
+    format!("[{}]", voters.iter().map(|voter| name(voter, names)).collect::<Vec<_>>().join(", "))
 }

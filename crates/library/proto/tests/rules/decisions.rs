@@ -6,6 +6,8 @@ use quorate_proto::{Action, AttemptFailure, Cooldown, Decision, Event, Mutation,
 
 use super::simulator::{Link, Simulator, TTL};
 
+const NAMES: [&str; 3] = ["a", "b", "c"];
+
 fn last_wait(sim: &Simulator, participant: usize) -> WaitReason {
     match sim.participants[participant].decisions.last() {
         Some(Decision::Wait(reason)) => *reason,
@@ -17,14 +19,14 @@ fn last_wait(sim: &Simulator, participant: usize) -> WaitReason {
 fn first_election_traces_each_decision() {
     let sim = Simulator::with_leader(3, 1, Mutation::none());
     let decisions = &sim.participants[0].decisions;
-    let messages: Vec<_> = decisions.iter().map(Decision::to_string).collect();
+    let messages: Vec<_> = decisions.iter().map(|decision| decision.message(&NAMES)).collect();
     assert_eq!(
         messages[0],
-        "not attempting: too few eligible voters: eligible [], awaiting a poll [0, 1, 2]"
+        "not attempting: too few eligible voters: eligible [], awaiting a poll [a, b, c]"
     );
     assert!(decisions.contains(&Decision::Wait(WaitReason::ResetDue)));
     assert!(
-        messages.iter().any(|message| message.ends_with("eligible [], new or lost their data [0, 1, 2]"))
+        messages.iter().any(|message| message.ends_with("eligible [], new or lost their data [a, b, c]"))
     );
     let term = sim.terms(0)[0];
     let voters = VoterSet::from_iter([0, 1]);
@@ -75,8 +77,8 @@ fn standby_traces_why_each_voter_is_ineligible() {
     sim.start(1);
     sim.advance(TTL / 10);
     assert_eq!(
-        last_wait(&sim, 1).to_string(),
-        "too few eligible voters: eligible [0], failing [2], locked or reserved by another client [1]"
+        Decision::Wait(last_wait(&sim, 1)).message(&NAMES),
+        "not attempting: too few eligible voters: eligible [a], failing [c], locked or reserved by another client [b]"
     );
 }
 
@@ -107,7 +109,7 @@ fn own_released_ballot_is_not_traced_as_holder() {
     sim.advance(TTL / 100);
     let first = sim.participants[1].decisions[0];
     assert_eq!(
-        first.to_string(),
-        "not attempting: too few eligible voters: eligible [], awaiting a poll [0, 1, 2]"
+        first.message(&NAMES),
+        "not attempting: too few eligible voters: eligible [], awaiting a poll [a, b, c]"
     );
 }

@@ -90,7 +90,7 @@ impl DebugLog {
                 last_logged.timed_wait = None;
             }
             let names = reporter.handle.candidate_info().voters.names();
-            debug!(parent: span, "{}", with_voter_names(&decision.to_string(), names));
+            debug!(parent: span, "{}", decision.message(names));
         });
     }
 
@@ -182,26 +182,6 @@ impl DebugLog {
     }
 }
 
-/// Replaces voter indexes with names in a message of the core. Indexes appear as `voter 1`, or in lists such
-/// as `[0, 2]`.
-fn with_voter_names(message: &str, names: &[impl AsRef<str>]) -> String {
-    let mut words = Vec::new();
-    let mut is_in_list = false;
-    let mut previous = "";
-    for word in message.split(' ') {
-        is_in_list |= word.starts_with('[');
-        let number = word.trim_matches(|character: char| !character.is_ascii_digit());
-        let name = number.parse().ok().and_then(|index: usize| names.get(index));
-        words.push(match name {
-            Some(name) if is_in_list || previous == "voter" => word.replace(number, name.as_ref()),
-            _ => word.to_owned(),
-        });
-        is_in_list &= !word.contains(']');
-        previous = word;
-    }
-    words.join(" ")
-}
-
 fn term_of(response: &VoterResponse) -> Option<Term> {
     match *response {
         VoterResponse::Observed(Observation { term, .. })
@@ -244,28 +224,5 @@ fn describe_observation(Observation { standing, memory, seen, key, term, .. }: &
         (Standing::Member, _) if seen.released || seen.holder.is_none() => "free".to_owned(),
         (Standing::Member, LeaseKey::Holders { .. }) => format!("held with term {term}"),
         (Standing::Member, LeaseKey::Free) => format!("lease of term {term} expired without a release"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use quorate_proto::{AttemptFailure, VoterSet};
-
-    use super::*;
-
-    #[test]
-    fn debug_log_replaces_only_voter_indexes_with_names() {
-        // Names may be numbers themselves.
-        let names = ["2", "b", "redis-0"];
-        for bits in 0..8 {
-            let members = || (0..names.len()).filter(|voter| bits >> voter & 1 == 1);
-            let voters: VoterSet = members().collect();
-            let listed = members().map(|voter| names[voter]).collect::<Vec<_>>().join(", ");
-            let decision = Decision::Granted { voters, term: 1, needs_raise: false };
-            let expected = format!("voters [{listed}] granted term 1; verifying");
-            assert_eq!(with_voter_names(&decision.to_string(), &names), expected);
-        }
-        let failure = AttemptFailure::NotConfirmed { voter: 1 }.to_string();
-        assert_eq!(with_voter_names(&failure, &names), "voter b did not confirm the term");
     }
 }
