@@ -8,7 +8,7 @@ use quorate_proto::{Candidate, EndReason, Moment, Now, Term, whole_ms};
 use quorate_work_contract::Claim;
 
 use super::diagnostics::renewal_metrics::Renewals;
-use super::diagnostics::reporter::{ACTIONS_TARGET, Reporter, milliseconds};
+use super::diagnostics::reporter::{Reporter, milliseconds};
 use super::follow_ups::FollowUp;
 use crate::report::metrics_sink::{AttemptResult, ElectionReason, MetricEvent, end_reason_str};
 use crate::work::{BoxFuture, Work};
@@ -129,7 +129,7 @@ impl<W: Work> Leadership<W> {
         if let Some(took) = gap {
             reporter.count(MetricEvent::FailedOver { kind: reason, took });
         }
-        tracing::info!(target: ACTIONS_TARGET, election = %reporter.election(), term, reason = reason.word(),
+        tracing::info!(election = %reporter.election(), term, reason = reason.word(),
             took_ms = milliseconds(took), validity_ms = whole_ms(until.observer_elapsed(now.at)), "elected");
     }
 
@@ -151,13 +151,13 @@ impl<W: Work> Leadership<W> {
         let claim = reporter.handle.extended(now, until)?;
         if claim.sealed && !before.sealed {
             // After the hard deadline, watchers consider the leadership over, so the term must not resume.
-            tracing::warn!(target: ACTIONS_TARGET, election = %reporter.election(), term = claim.term,
+            tracing::warn!(election = %reporter.election(), term = claim.term,
                 "a renewal was acknowledged too late to continue: handing over");
             self.is_resigning = true;
             return Some(FollowUp::HandOver);
         }
         if !before.is_before_soft_deadline(now.at) && !claim.sealed {
-            tracing::info!(target: ACTIONS_TARGET, election = %reporter.election(), term = claim.term,
+            tracing::info!(election = %reporter.election(), term = claim.term,
                 "no longer in jeopardy: a renewal was acknowledged");
         }
         None
@@ -229,7 +229,7 @@ impl<W: Work> Leadership<W> {
             return;
         };
         reporter.handle.give_up(now, reason);
-        tracing::info!(target: ACTIONS_TARGET, election = %reporter.election(), term = self.term.or(self.releasing_term),
+        tracing::info!(election = %reporter.election(), term = self.term.or(self.releasing_term),
             left_ms = whole_ms(left),
             "keeping the lease for the time that /verify has promised; callers can ask for less with forMs");
     }
@@ -247,10 +247,10 @@ impl<W: Work> Leadership<W> {
         reporter.count(MetricEvent::Ended(reason));
         let election = reporter.election();
         if reason == EndReason::Resigned {
-            tracing::info!(target: ACTIONS_TARGET, %election, term, "releasing");
+            tracing::info!(%election, term, "releasing");
         } else {
             let (cause, next) = explain_loss(reason, reporter);
-            tracing::warn!(target: ACTIONS_TARGET, %election, term, reason = end_reason_str(reason), cause, next,
+            tracing::warn!(%election, term, reason = end_reason_str(reason), cause, next,
                 hint = quorate_host::cpu::throttling(), "lost");
         }
         reason

@@ -20,9 +20,6 @@ use crate::report::candidate_span;
 use crate::voters::release_listener::ReleaseListener;
 use crate::voters::scoped_voter::ScopedVoter;
 
-/// The `target` of this module's log lines. It is fixed, because JSON logs and users' filters have it.
-const LOG_TARGET: &str = "quorate_runtime::turns";
-
 /// How often a waiter checks whether the first waiter has stalled. A stalled waiter delays the queue by this
 /// interval plus the grace period in `queue.lua`.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -260,7 +257,7 @@ impl Waiter {
                 }
                 Err(error) => {
                     let voter = self.releases.scoped()[index].voter.name();
-                    tracing::debug!(target: LOG_TARGET, parent: &self.span(), voter, %error,
+                    tracing::debug!(parent: &self.span(), voter, %error,
                         "cannot use the queue of a voter");
                     self.queues.record_failure(index);
                 }
@@ -322,7 +319,7 @@ impl Waiter {
         let mut logged_ahead = 0;
         while let Some(place) = visited {
             if std::mem::replace(&mut logged_ahead, place.ahead) != place.ahead {
-                tracing::debug!(target: LOG_TARGET, parent: &self.span(), ahead = place.ahead,
+                tracing::debug!(parent: &self.span(), ahead = place.ahead,
                     "waiting in the queue for the lock");
             }
             if !self.wait_for_next_check(ticket, place).await {

@@ -8,7 +8,7 @@ use quorate_proto::{
     trust_mode_of_stored_format, whole_ms,
 };
 
-use super::reporter::{ACTIONS_TARGET, Reporter};
+use super::reporter::Reporter;
 use crate::control::ForeignRecord;
 use crate::report::metrics_sink::{MetricEvent, reset_kind_str};
 use crate::report::status::InertReason;
@@ -47,7 +47,7 @@ impl ReportedInertReasons {
         self.is_halted = true;
         reporter.handle.set_inert_reason(Some(InertReason::Halted));
         reporter.handle.record_transition(now, "halted", None, reset_kind_str(kind));
-        tracing::error!(target: ACTIONS_TARGET, election = %reporter.election(), kind = reset_kind_str(kind),
+        tracing::error!(election = %reporter.election(), kind = reset_kind_str(kind),
             "halted: a majority of voters lost their data, and onEpochReset is halt; \
              to begin a new epoch stop all candidates, run `quorate reset`, and start them");
     }
@@ -79,10 +79,10 @@ impl ReportedInertReasons {
         let election = reporter.election();
         reporter.publish_foreign_record(None);
         match mismatch {
-            None => tracing::info!(target: ACTIONS_TARGET, %election, "no longer inert"),
+            None => tracing::info!(%election, "no longer inert"),
             Some(Mismatch::Electorate { voter }) => report_foreign_record(now, voter, core, reporter),
             Some(Mismatch::Ttl { voter, theirs, ours }) => reporter.log_rate_limited(("lock", "ttl"), now.at, || {
-                tracing::error!(target: ACTIONS_TARGET, %election, voter = reporter.voters.name(voter),
+                tracing::error!(%election, voter = reporter.voters.name(voter),
                     theirs_ms = whole_ms(theirs), ours_ms = whole_ms(ours),
                     "inert: timing.ttl differs from the leader's ttl by more than a factor of two; change it in smaller steps");
             }),
@@ -111,7 +111,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
     if let Some(theirs) = format.and_then(trust_mode_of_stored_format).filter(|&theirs| theirs != ours) {
         reporter.publish_foreign_record(Some(ForeignRecord::Trust { theirs, ours }));
         reporter.log_rate_limited(("lock", "format"), now.at, || {
-            tracing::error!(target: ACTIONS_TARGET, %election, voter = name,
+            tracing::error!(%election, voter = name,
                 "inert: this voter's data was written with trustServers: {theirs}, and this candidate has {ours}; {TRUST_REMEDY}");
         });
         return;
@@ -120,7 +120,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
     if let Some(theirs) = format {
         reporter.publish_foreign_record(Some(ForeignRecord::Format(theirs.to_owned())));
         reporter.log_rate_limited(("lock", "format"), now.at, || {
-            tracing::error!(target: ACTIONS_TARGET, %election, voter = name, theirs, ours = FORMAT,
+            tracing::error!(%election, voter = name, theirs, ours = FORMAT,
                 "inert: this voter's record has the format of another version of Quorate; run one version everywhere");
         });
         return;
@@ -130,7 +130,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
     let ours = reporter.handle.candidate_info().voters.electorate();
     reporter.publish_foreign_record(Some(ForeignRecord::Voters(theirs.to_owned())));
     reporter.log_rate_limited(("lock", "electorate"), now.at, || {
-        tracing::error!(target: ACTIONS_TARGET, %election, voter = name, theirs, ours, error = reporter.voters.error(voter),
+        tracing::error!(%election, voter = name, theirs, ours, error = reporter.voters.error(voter),
             "inert: this voter's record belongs to another list of voters; `quorate status` with this \
              configuration says which list to configure, also in a change of voters");
     });
@@ -139,7 +139,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
 /// Warns that the previous holder's TTL differs from this candidate's TTL by more than a factor of two.
 pub(crate) fn report_ttl_mismatch(now: Now, theirs: Duration, ours: Duration, reporter: &Reporter) {
     reporter.log_rate_limited(("lock", "former ttl"), now.at, || {
-        tracing::warn!(target: ACTIONS_TARGET, election = %reporter.election(), theirs_ms = whole_ms(theirs),
+        tracing::warn!(election = %reporter.election(), theirs_ms = whole_ms(theirs),
             ours_ms = whole_ms(ours),
             "the last holder's ttl differs from this candidate's by more than a factor of two, so a loss of data \
              at a voter may give two holders; use one ttl for this name");
@@ -157,7 +157,7 @@ pub(crate) fn report_epoch_reset(
     if kind == ResetKind::First
         && core.observations().any(|observed| observed.location == RecordLocation::Memory)
     {
-        tracing::info!(target: ACTIONS_TARGET, %election, floor,
+        tracing::info!(%election, floor,
             "upgrade: the voters begin to store format 2; their data is kept");
         return;
     }
@@ -167,14 +167,14 @@ pub(crate) fn report_epoch_reset(
 
     match kind {
         ResetKind::First => {
-            tracing::info!(target: ACTIONS_TARGET, %election, floor, "first epoch: the voters had no data");
+            tracing::info!(%election, floor, "first epoch: the voters had no data");
         }
         ResetKind::Forgotten => {
-            tracing::warn!(target: ACTIONS_TARGET, %election, kind = reset_kind_str(kind), floor,
+            tracing::warn!(%election, kind = reset_kind_str(kind), floor,
                 "epoch reset: a majority of voters lost their data; started a new epoch above the highest known term");
         }
         ResetKind::Unreadable => {
-            tracing::warn!(target: ACTIONS_TARGET, %election, kind = reset_kind_str(kind), floor,
+            tracing::warn!(%election, kind = reset_kind_str(kind), floor,
                 "epoch reset: a voter lost its data, and too few others can be reached to tell the highest term; started a new \
                  epoch above the highest known one");
         }

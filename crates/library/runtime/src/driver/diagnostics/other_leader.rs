@@ -3,7 +3,7 @@
 use quorate_proto::{Ballot, Candidate, Moment, Now, Term, VoterIndex, VoterResponse};
 
 use super::predecessor::{ObservedRecord, Predecessor};
-use super::reporter::{ACTIONS_TARGET, Reporter};
+use super::reporter::Reporter;
 use crate::report::events::HolderInfo;
 use crate::state::handle::LeaderChange;
 use crate::state::observed::ObservedLeader;
@@ -89,9 +89,9 @@ pub(crate) fn report(
     let until = || reporter.handle.view().leased_until(now);
     match change {
         LeaderChange::None => {}
-        LeaderChange::To(leader) => tracing::info!(target: ACTIONS_TARGET, %election, term = leader.term,
+        LeaderChange::To(leader) => tracing::info!(%election, term = leader.term,
             leader = leader.identity.as_deref().unwrap_or("unknown"), until = until(), "leader changed"),
-        LeaderChange::ToNobody => tracing::info!(target: ACTIONS_TARGET, %election, "no leader is seen"),
+        LeaderChange::ToNobody => tracing::info!(%election, "no leader is seen"),
     }
 
     // For a lock with a waiting caller, `WaitReport` already warns about a holder that stops renewing.
@@ -100,7 +100,7 @@ pub(crate) fn report(
         && let Some(leader) = reporter.handle.view().leader(now.at)
     {
         let name = leader.identity.as_deref().unwrap_or("unknown");
-        tracing::info!(target: ACTIONS_TARGET, %election, term = leader.term, leader = name, until = until(),
+        tracing::info!(%election, term = leader.term, leader = name, until = until(),
             "waiting: the leader does not renew its lease, and may have crashed; nobody else can lead before the lease ends");
     }
 }

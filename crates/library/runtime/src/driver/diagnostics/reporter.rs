@@ -15,12 +15,6 @@ use crate::state::handle::DriverHandle;
 use crate::voters::health_log::{HIDDEN_SENTINELS, VoterHealth};
 use crate::voters::send::CompletedRequest;
 
-/// The `target` of log lines about the core's actions. The target is fixed instead of derived from the
-/// module, because it appears in JSON logs and in users' filters.
-pub(crate) const ACTIONS_TARGET: &str = "quorate_runtime::driver::actions";
-/// The fixed `target` of log lines about why a candidate waits.
-pub(crate) const WAITING_TARGET: &str = "quorate_runtime::driver::waiting";
-
 pub(crate) struct Reporter {
     pub(crate) handle: DriverHandle,
     pub(crate) voters: VoterHealth,
@@ -181,7 +175,7 @@ impl Reporter {
         let error = completed.reply.error.as_ref();
         let Some(error) = error.filter(|error| error.kind == VoterErrorKind::Mismatch) else { return };
         self.log_rate_limited(("lock", "odd voter"), completed.reply.received, || {
-            tracing::warn!(target: WAITING_TARGET, election = %self.election(),
+            tracing::warn!(election = %self.election(),
                 voter = self.voters.name(completed.sent.voter), kind = error.kind.word(), "voter error: {error}");
         });
     }
@@ -191,7 +185,7 @@ impl Reporter {
     fn log_hidden_sentinels(&self, voter: VoterIndex, now: Moment) {
         let Some(error) = self.voters.hidden_sentinels(voter) else { return };
         self.log_rate_limited(("lock", "hidden sentinels"), now, || {
-            tracing::warn!(target: WAITING_TARGET, election = %self.election(), voter = self.voters.name(voter),
+            tracing::warn!(election = %self.election(), voter = self.voters.name(voter),
                 kind = error.kind.word(), "{HIDDEN_SENTINELS}: {error}");
         });
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Candidate, Moment, Timing, VoterIndex, WaitEstimate, observer_wait, whole_ms};
 
-use super::reporter::{Reporter, WAITING_TARGET};
+use super::reporter::Reporter;
 use crate::report::events::{HolderInfo, Leader};
 use crate::report::status::HELD_ON_FORMER_SERVER;
 use crate::report::waiting::{Wait, seconds};
@@ -69,11 +69,11 @@ impl WaitReport {
         let wait_ms = whole_ms(wait_estimate.wait);
         if is_change && !has_caller {
             let hint = "a leader may still hold a lease that the voters have lost. A raised TTL causes this wait, too";
-            tracing::info!(target: WAITING_TARGET, %election, ttl_ms, wait_ms, hint,
+            tracing::info!(%election, ttl_ms, wait_ms, hint,
                 "waiting: the voters are new or have restarted, so the election begins in {}", seconds(wait_estimate.wait));
         } else if is_change {
             reporter.log_rate_limited(("wait", "young voters"), now, || {
-                tracing::warn!(target: WAITING_TARGET, %election, ttl_ms, wait_ms,
+                tracing::warn!(%election, ttl_ms, wait_ms,
                     "waiting for the lock, which is free in {} at the earliest: the voters have just been started, have \
                      lost their data, or are not known to have kept it for this ttl", seconds(wait_estimate.wait));
             });
@@ -83,7 +83,7 @@ impl WaitReport {
             && !std::mem::replace(&mut self.logged_reservation, true)
         {
             reporter.log_rate_limited(("wait", "reserved"), now, || {
-                tracing::warn!(target: WAITING_TARGET, %election, "waiting for the lock, which is {HELD_ON_FORMER_SERVER}");
+                tracing::warn!(%election, "waiting for the lock, which is {HELD_ON_FORMER_SERVER}");
             });
         } else if has_caller
             && wait_estimate.is_overdue
@@ -93,7 +93,7 @@ impl WaitReport {
                 wait_estimate.blocked_voter.and_then(|voter| holder(voter, core, reporter)?.identity);
             let renewed_ago_ms = wait_estimate.renewed_ago.map(whole_ms);
             reporter.log_to_caller(|| {
-                tracing::warn!(target: WAITING_TARGET, %election, holder, renewed_ago_ms, wait_ms,
+                tracing::warn!(%election, holder, renewed_ago_ms, wait_ms,
                     "waiting for the lock, which is free in {} at the earliest: its holder does not renew it, and may \
                      have crashed", seconds(wait_estimate.wait));
             });
