@@ -206,7 +206,7 @@ impl CandidateControl {
         self.inbox.set_repeats_campaigns(repeats);
     }
 
-    /// Notes that the work of a lock has stopped, so that its release follows at once.
+    /// Records that the work of a lock has stopped, so that its release follows at once.
     pub fn expect_release(&self) {
         self.inbox.expect_release();
     }

@@ -229,7 +229,7 @@ impl<W: Work> Driver<W> {
         self.last_event_at = now.at;
     }
 
-    /// Reports how late the task runs at `now`, and notes the cause of a renewal that is overdue.
+    /// Reports how late the task runs at `now`, and records the cause of a renewal that is overdue.
     fn record_run(&mut self, now: Moment, is_after_timer: bool) {
         let delay = self.loop_delay.record_run(now);
         if is_after_timer || delay >= MIN_STALL {

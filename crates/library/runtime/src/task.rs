@@ -89,10 +89,10 @@ impl ElectionTask {
         self.driver_handle.clone()
     }
 
-    /// Makes the candidate note its leaderships in `store`, so that a later process can release its lease
+    /// Makes the candidate keep its ballots in `store`, so that a later process can release its lease
     /// after a crash. Call this before the election runs, and before any client is served.
-    pub fn note_ballots_in(&self, store: Box<dyn BallotStore>) {
-        self.driver_handle.ballot_note().open(store);
+    pub fn store_ballots_in(&self, store: Box<dyn BallotStore>) {
+        self.driver_handle.ballot_keeper().open(store);
     }
 
     /// Sets the id by which the other members of a set of elections recognize this candidate.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_redis::{CrashedLeader, Scope, Selection};
-use quorate_runtime::{CandidateControl, HistoryEntry, NotedBallot, SteeringHandle, WallTime};
+use quorate_runtime::{CandidateControl, HistoryEntry, SteeringHandle, StoredBallot, WallTime};
 use tokio::time::{sleep, timeout};
 
 use crate::history::bucket::Bucket;
@@ -22,7 +22,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The release of a dead predecessor's lease, which has yet to run.
 pub(crate) struct CrashRelease {
-    pub(crate) dead: NotedBallot,
+    pub(crate) dead: StoredBallot,
     /// How long the lease may still be valid.
     pub(crate) lease_left: Duration,
     pub(crate) note_store: NoteStore,
@@ -32,16 +32,16 @@ pub(crate) struct CrashRelease {
 
 /// How long the dead leader's lease may still be valid. `None` if it has expired, so that a release would
 /// gain nothing.
-pub(crate) fn lease_left(dead: &NotedBallot, ttl: Duration) -> Option<Duration> {
+pub(crate) fn lease_left(dead: &StoredBallot, ttl: Duration) -> Option<Duration> {
     ttl.checked_sub(renewed_ago(dead))
 }
 
-fn renewed_ago(dead: &NotedBallot) -> Duration {
+fn renewed_ago(dead: &StoredBallot) -> Duration {
     Duration::from_micros(clock::now().wall_us.saturating_sub(dead.renewed_us))
 }
 
 /// The dead leader, as it is announced after the wait of one fence margin.
-fn crashed_leader(dead: &NotedBallot, ttl: Duration) -> CrashedLeader {
+fn crashed_leader(dead: &StoredBallot, ttl: Duration) -> CrashedLeader {
     // The true age is within these bounds, even if the wall clock has stepped.
     let renewed_ago = renewed_ago(dead).max(dead.fence_margin).min(ttl);
     CrashedLeader { ballot: dead.ballot, renewed_ago }
@@ -51,7 +51,7 @@ impl CrashRelease {
     /// Waits until the predecessor's work is dead, records the crash, and releases the lease.
     pub(crate) async fn run(self) {
         let election = &self.handle.candidate_info().election;
-        let NotedBallot { term, fence_margin, .. } = self.dead;
+        let StoredBallot { term, fence_margin, .. } = self.dead;
         let mut last_error = None;
         let recording = async {
             // Linux frees a dead process's locks before it kills the rest of the container.
@@ -97,7 +97,7 @@ impl CrashRelease {
     /// The predecessor's entry with its ending, given the `latest` entry of the history. `None` if that
     /// leadership has an ending or a successor already.
     fn ending(&self, latest: Option<HistoryEntry>) -> Option<HistoryEntry> {
-        let NotedBallot { term, elected_us, renewed_us, .. } = self.dead;
+        let StoredBallot { term, elected_us, renewed_us, .. } = self.dead;
         let mut tenure = match latest {
             Some(latest) if latest.term > term || latest.term == term && latest.to.is_some() => return None,
             Some(latest) if latest.term == term => latest,
@@ -133,7 +133,7 @@ mod tests {
         let (fence_margin, ttl) = (Duration::from_millis(500), Duration::from_secs(10));
         let now_us = clock::now().wall_us;
         for (renewed_us, expected) in [(now_us + HOUR_US, fence_margin), (now_us - HOUR_US, ttl)] {
-            let dead = NotedBallot { ballot: Ballot(1), term: 1, elected_us: 0, renewed_us, fence_margin };
+            let dead = StoredBallot { ballot: Ballot(1), term: 1, elected_us: 0, renewed_us, fence_margin };
             assert_eq!(crashed_leader(&dead, ttl).renewed_ago, expected);
         }
     }

@@ -12,7 +12,7 @@ use fastrand::Rng;
 use quorate_host::net::Stream;
 use quorate_host::{simulated, task};
 use quorate_proto::TrustServers;
-use quorate_runtime::NotedBallot;
+use quorate_runtime::StoredBallot;
 use tokio::runtime::{Builder, LocalOptions};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
@@ -55,7 +55,7 @@ pub struct World {
     /// They outlive their processes.
     pub(crate) files: Mutex<BTreeMap<PathBuf, Vec<u8>>>,
     /// The noted ballot of each pod, with the number of the process that wrote it.
-    pub(crate) ballot_notes: Mutex<BTreeMap<String, (usize, NotedBallot)>>,
+    pub(crate) ballot_notes: Mutex<BTreeMap<String, (usize, StoredBallot)>>,
     hosts: Vec<Host>,
     /// Those that run, by their number.
     processes: Mutex<BTreeMap<usize, Arc<Process>>>,

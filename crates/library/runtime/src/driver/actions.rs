@@ -13,7 +13,7 @@ use super::leadership::ElectionWin;
 use super::{Driver, PendingRelease};
 use crate::control::verify::Verification;
 use crate::report::metrics_sink::{AttemptResult, MetricEvent, OperationKind};
-use crate::state::ballot_store::NotedBallot;
+use crate::state::ballot_store::StoredBallot;
 use crate::state::observed::CandidateActivity;
 use crate::voters::pauses::PauseCopyPlan;
 use crate::voters::send::{SendMode, SentRequest};
@@ -50,14 +50,14 @@ impl<W: Work> Driver<W> {
                 let (reason, gap) = self.predecessor.take_outcome(now.at);
                 self.leadership.begin(now, ElectionWin { term, until, took, reason, gap }, &self.reporter);
                 self.renewal_evidence.record_election(until, self.reporter.handle.candidate_info(), now.at);
-                self.note_ballot(now);
+                self.store_ballot(now);
             }
             Action::Extended { until } => {
                 if let Some(follow_up) = self.leadership.extend(now, until, &self.reporter) {
                     self.follow_ups.push(follow_up);
                 }
                 self.renewal_evidence.record_renewal(until, self.reporter.handle.candidate_info(), now.at);
-                self.note_ballot(now);
+                self.store_ballot(now);
             }
             Action::StopWork { reason } => self.stop_work(now, reason),
             Action::Ended { term, reason } => self.ended(now, term, reason),
@@ -173,7 +173,7 @@ impl<W: Work> Driver<W> {
         };
 
         let holder_json =
-            matches!(request.operation, Operation::Grant { .. }).then(|| self.attempts.holder_info());
+            matches!(request.operation, Operation::Grant { .. }).then(|| self.attempts.holder_json());
         self.in_flight.send(
             sent,
             Box::new(*request),
@@ -183,12 +183,12 @@ impl<W: Work> Driver<W> {
         );
     }
 
-    /// Notes the leadership that has just begun or been renewed, for a release after a crash.
-    fn note_ballot(&self, now: Now) {
+    /// Stores the ballot of the leadership that has just begun or been renewed, for a release after a crash.
+    fn store_ballot(&self, now: Now) {
         let handle = &self.reporter.handle;
-        handle.ballot_note().write(self.reporter.election(), || {
+        handle.ballot_keeper().write(self.reporter.election(), || {
             let claim = handle.claim()?;
-            Some(NotedBallot {
+            Some(StoredBallot {
                 ballot: self.attempts.ballot()?,
                 term: claim.term,
                 elected_us: claim.since_wall_us,
@@ -207,7 +207,7 @@ impl<W: Work> Driver<W> {
                 return Verification::TooLong(left);
             }
             let cause = "a client may rely on time that /verify has promised";
-            if handle.ballot_note().close(self.reporter.election(), cause).is_err() {
+            if handle.ballot_keeper().close(self.reporter.election(), cause).is_err() {
                 return Verification::Stopping;
             }
             self.core

@@ -19,7 +19,7 @@ pub(super) struct Attempts {
 struct Attempt {
     ballot: Ballot,
     started_at: Moment,
-    holder_info: Arc<str>,
+    holder_json: Arc<str>,
     granted: VoterSet,
 }
 
@@ -38,8 +38,8 @@ impl Attempts {
     }
 
     /// The JSON that a voter stores with a grant.
-    pub(super) fn holder_info(&self) -> Arc<str> {
-        self.latest.as_ref().map_or_else(|| Arc::from("{}"), |attempt| Arc::clone(&attempt.holder_info))
+    pub(super) fn holder_json(&self) -> Arc<str> {
+        self.latest.as_ref().map_or_else(|| Arc::from("{}"), |attempt| Arc::clone(&attempt.holder_json))
     }
 
     pub(super) fn has_begun_within(&self, limit: Duration, now: Moment) -> bool {
@@ -58,8 +58,8 @@ impl Attempts {
             member: self.member,
             lists: is_changing_voters.then(|| info.voters.text().to_owned()),
         };
-        let holder_info = serde_json::to_string(&holder).map_or_else(|_| Arc::from("{}"), Arc::from);
-        self.latest = Some(Attempt { ballot, started_at: now.at, holder_info, granted: VoterSet::EMPTY });
+        let holder_json = serde_json::to_string(&holder).map_or_else(|_| Arc::from("{}"), Arc::from);
+        self.latest = Some(Attempt { ballot, started_at: now.at, holder_json, granted: VoterSet::EMPTY });
     }
 
     pub(super) fn record_response(&mut self, CompletedRequest { sent, reply }: &CompletedRequest) {

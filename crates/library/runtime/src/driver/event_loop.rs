@@ -129,7 +129,7 @@ pub(crate) async fn run<W: Work>(mut event_loop: Box<EventLoop<W>>) -> Result<()
     }
 
     // The lease is released, or has to expire because the work is stuck.
-    driver.reporter.handle.ballot_note().erase();
+    driver.reporter.handle.ballot_keeper().erase();
     if let Some(releasing) = driver.releasing.take() {
         Box::pin(releasing.wait_for_release_quorum(&driver.core)).await;
     }

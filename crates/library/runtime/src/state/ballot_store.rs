@@ -1,8 +1,8 @@
-//! Notes a leader's ballot where the next process of its container finds it. That process can then release
+//! Stores a leader's ballot where the next process of its container finds it. That process can then release
 //! the lease after a crash, so that nobody waits for the TTL (protocol.md §4.10).
 //!
-//! Promise: the note is gone for good before anything outside the process may rely on the lease's deadlines.
-//! The [`BallotStore`] has to prove that the note's writer is dead.
+//! Promise: the ballot is erased for good before anything outside the process may rely on the lease's
+//! deadlines. The [`BallotStore`] has to prove that the process that stored the ballot is dead.
 
 use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use quorate_proto::{Ballot, Term};
 
-/// A leadership, as its leader has noted it. Times are in Unix microseconds.
+/// A leadership, as its leader has stored it. Times are in Unix microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NotedBallot {
+pub struct StoredBallot {
     /// The ballot that holds the lease.
     pub ballot: Ballot,
     /// The leadership's term.
@@ -25,31 +25,31 @@ pub struct NotedBallot {
     pub fence_margin: Duration,
 }
 
-/// A place for one [`NotedBallot`] that outlives the process. No method may block.
+/// A place for one [`StoredBallot`] that outlives the process. No method may block.
 pub trait BallotStore: Send {
-    /// Takes the note of an earlier process, if that process is dead, and its work dies within the noted
+    /// Takes the ballot of an earlier process, if that process is dead, and its work dies within the stored
     /// margin.
-    fn take(&mut self) -> Option<NotedBallot>;
+    fn take(&mut self) -> Option<StoredBallot>;
 
-    /// Replaces the note.
+    /// Replaces the stored ballot.
     ///
     /// # Errors
     ///
-    /// If the note cannot be stored.
-    fn write(&mut self, noted: &NotedBallot) -> io::Result<()>;
+    /// If the ballot cannot be stored.
+    fn write(&mut self, stored: &StoredBallot) -> io::Result<()>;
 
-    /// Erases the note.
+    /// Erases the ballot.
     ///
     /// # Errors
     ///
-    /// If a later process may still find the note.
+    /// If a later process may still find the ballot.
     fn erase(&mut self) -> io::Result<()>;
 
-    /// Erases the note before the store is dropped.
+    /// Erases the ballot before the store is dropped.
     ///
     /// # Errors
     ///
-    /// If a later process may still find the note.
+    /// If a later process may still find the ballot.
     fn close(&mut self) -> io::Result<()> {
         self.erase()
     }
@@ -64,33 +64,33 @@ pub fn log_crash_costs_ttl(election: &str, cause: &str) {
     );
 }
 
-/// The note of one candidate. It has no store if the candidate's lease has to expire after a crash.
+/// Keeps one candidate's store up to date. Has no store if the candidate's lease has to expire after a crash.
 #[derive(Default)]
-pub(crate) struct BallotNote(Mutex<Option<Box<dyn BallotStore>>>);
+pub(crate) struct BallotKeeper(Mutex<Option<Box<dyn BallotStore>>>);
 
-impl BallotNote {
+impl BallotKeeper {
     pub(crate) fn open(&self, store: Box<dyn BallotStore>) {
         *self.store() = Some(store);
     }
 
-    /// Notes a leadership that has begun or was renewed.
-    pub(crate) fn write(&self, election: &str, noted: impl FnOnce() -> Option<NotedBallot>) {
-        let result = self.store().as_mut().and_then(|store| Some(store.write(&noted()?)));
+    /// Stores the ballot of a leadership that has begun or was renewed.
+    pub(crate) fn write(&self, election: &str, stored: impl FnOnce() -> Option<StoredBallot>) {
+        let result = self.store().as_mut().and_then(|store| Some(store.write(&stored()?)));
         if let Some(Err(error)) = result {
             // If closing fails, too, the store stays in use, and the next promise closes it first.
             let _ = self.close(election, &format!("--state-dir cannot be written: {error}"));
         }
     }
 
-    /// Erases the note of a leadership that has ended.
+    /// Erases the ballot of a leadership that has ended.
     pub(crate) fn erase(&self) {
         if let Some(store) = self.store().as_mut() {
-            // A stale note is harmless, because no ballot is used twice.
+            // A stale ballot is harmless, because no ballot is used twice.
             let _ = store.erase();
         }
     }
 
-    /// Erases the note, and writes no further one. Logs `cause` the first time.
+    /// Erases the ballot, and writes no further one. Logs `cause` the first time.
     pub(crate) fn close(&self, election: &str, cause: &str) -> io::Result<()> {
         let mut guard = self.store();
         let Some(store) = guard.as_mut() else { return Ok(()) };

@@ -1,7 +1,7 @@
 //! Stores a mark (this host's clock reading) on the records of held leases, which shortens the wait of
 //! candidates that start later on this host (protocol.md §3).
 //!
-//! Promise: these marks claim no time already waited. A mark only says that the election record's version
+//! Promise: these marks report no time already waited. A mark only says that the election record's version
 //! existed when the clocks were read. A candidate that later finds the same version counts its wait from that
 //! reading.
 

@@ -150,14 +150,14 @@ impl InFlight {
 
     /// Sends the new requests in order, and then polls the requests that were sent earlier.
     fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Box<CompletedRequest>> {
-        let waited_for = self.sent_count;
+        let sent_earlier = self.sent_count;
         while self.sent_count < self.open.len() {
             self.sent_count += 1;
             if let Some(completed) = self.poll_one(self.sent_count - 1, context) {
                 return Poll::Ready(completed);
             }
         }
-        let completed = (0..waited_for).find_map(|index| self.poll_one(index, context));
+        let completed = (0..sent_earlier).find_map(|index| self.poll_one(index, context));
         completed.map_or(Poll::Pending, Poll::Ready)
     }
 

@@ -171,7 +171,7 @@ impl JoinedElection {
             self.crash_release =
                 Some(Box::new(CrashRelease { dead, lease_left, note_store, handle, control }));
         }
-        self.task.note_ballots_in(store);
+        self.task.store_ballots_in(store);
     }
 
     /// The directory that lists the election; `None` for a lock.

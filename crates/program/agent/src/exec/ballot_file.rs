@@ -17,7 +17,7 @@ use nix::sys::statfs::{TMPFS_MAGIC, statfs};
 use quorate_config::Config;
 use quorate_proto::whole_ms;
 use quorate_redis::object_name;
-use quorate_runtime::{BallotStore, NotedBallot, log_crash_costs_ttl};
+use quorate_runtime::{BallotStore, StoredBallot, log_crash_costs_ttl};
 use quorate_supervisor::guardian;
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::process::{FlockType, fcntl_getlk};
@@ -130,7 +130,7 @@ impl BallotFile {
 }
 
 impl BallotStore for BallotFile {
-    fn take(&mut self) -> Option<NotedBallot> {
+    fn take(&mut self) -> Option<StoredBallot> {
         let mut text = String::new();
         let read = (&self.file).take(CONTENT_BYTES as u64 + 1).read_to_string(&mut text);
         self.erase().ok()?;
@@ -143,7 +143,7 @@ impl BallotStore for BallotFile {
         stored
     }
 
-    fn write(&mut self, stored: &NotedBallot) -> io::Result<()> {
+    fn write(&mut self, stored: &StoredBallot) -> io::Result<()> {
         self.file.write_all_at(format(stored, &self.identity).as_bytes(), 0)
     }
 
@@ -160,17 +160,17 @@ impl BallotStore for BallotFile {
     }
 }
 
-fn format(stored: &NotedBallot, identity: &str) -> String {
-    let NotedBallot { ballot, term, elected_us, renewed_us, fence_margin } = stored;
+fn format(stored: &StoredBallot, identity: &str) -> String {
+    let StoredBallot { ballot, term, elected_us, renewed_us, fence_margin } = stored;
     let line = format!("{identity} {ballot} {term} {elected_us} {renewed_us} {}", whole_ms(*fence_margin));
     format!("{line:width$}\n", width = CONTENT_BYTES - 1)
 }
 
 /// Returns `None` if the content is damaged, or was written to another file than that with this `identity`.
-fn parse(text: &str, identity: &str) -> Option<NotedBallot> {
+fn parse(text: &str, identity: &str) -> Option<StoredBallot> {
     let words: Vec<_> = text.split_whitespace().collect();
     let [_, ballot, term, elected_us, renewed_us, margin_ms] = words[..] else { return None };
-    let stored = NotedBallot {
+    let stored = StoredBallot {
         ballot: ballot.parse().ok()?,
         term: term.parse().ok()?,
         elected_us: elected_us.parse().ok()?,
@@ -191,7 +191,7 @@ mod tests {
         let identity = format!("00000000-0000-0000-0000-000000000000:{0}:{0}", u64::MAX);
         for seed in (0..200_u64).chain([u64::MAX]) {
             let number = |step: u32| if seed == u64::MAX { seed } else { seed.wrapping_pow(step) };
-            let stored = NotedBallot {
+            let stored = StoredBallot {
                 ballot: Ballot(u128::from(number(9)) << 64 | u128::from(seed)),
                 term: number(5),
                 elected_us: number(7),

@@ -6,7 +6,7 @@
 use std::io;
 use std::sync::Arc;
 
-use quorate_runtime::{BallotStore, NotedBallot};
+use quorate_runtime::{BallotStore, StoredBallot};
 use quorate_steering::JoinedElection;
 
 use super::config;
@@ -32,7 +32,7 @@ impl MemoryBallotStore {
 }
 
 impl BallotStore for MemoryBallotStore {
-    fn take(&mut self) -> Option<NotedBallot> {
+    fn take(&mut self) -> Option<StoredBallot> {
         let Process { world, number, host, .. } = &*self.process;
         let (dead_process, noted) = world.ballot_notes.lock().unwrap().remove(&self.pod)?;
         let mut history = world.history();
@@ -42,7 +42,7 @@ impl BallotStore for MemoryBallotStore {
         Some(noted)
     }
 
-    fn write(&mut self, noted: &NotedBallot) -> io::Result<()> {
+    fn write(&mut self, noted: &StoredBallot) -> io::Result<()> {
         let Process { world, number, .. } = &*self.process;
         world.ballot_notes.lock().unwrap().insert(self.pod.clone(), (*number, *noted));
         Ok(())

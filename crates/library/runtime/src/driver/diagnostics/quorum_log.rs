@@ -63,8 +63,7 @@ impl QuorumLog {
         if self.logged_quorum_state == Some(is_quorate) || is_too_early {
             return false;
         }
-        self.recent_log_times
-            .retain(|&logged_quorum_state| now.leader_elapsed(logged_quorum_state) < MIN_LOG_INTERVAL);
+        self.recent_log_times.retain(|&logged_at| now.leader_elapsed(logged_at) < MIN_LOG_INTERVAL);
         if self.recent_log_times.len() >= MAX_LOG_BURST {
             return false;
         }
@@ -86,9 +85,8 @@ mod tests {
         let at = |tenths: u32| Moment::default().plus(Duration::from_millis(100) * tenths);
         assert!(!log.is_due(at(0), false, false), "not all were asked");
         // The state flips every half second, for six seconds.
-        let logged_quorum_state =
-            (0..12).filter(|&turn| log.is_due(at(5 * turn), turn % 2 == 0, true)).count();
-        assert_eq!((logged_quorum_state, log.logged_quorum_state), (MAX_LOG_BURST, Some(false)));
+        let lines = (0..12).filter(|&turn| log.is_due(at(5 * turn), turn % 2 == 0, true)).count();
+        assert_eq!((lines, log.logged_quorum_state), (MAX_LOG_BURST, Some(false)));
         assert!(!log.is_due(at(60), true, true));
         assert!(log.is_due(at(120), true, true), "it lasted");
     }

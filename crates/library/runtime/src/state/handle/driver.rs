@@ -19,7 +19,7 @@ use crate::report::history::{Cause, Ending, EndingKind, is_worth_recording};
 use crate::report::metrics_sink::ElectionReason;
 use crate::report::status::InertReason;
 use crate::report::waiting::Wait;
-use crate::state::ballot_store::BallotNote;
+use crate::state::ballot_store::BallotKeeper;
 use crate::state::candidate_info::CandidateInfo;
 use crate::state::observed::{CandidateActivity, ObservedLeader, VoterState};
 use crate::state::view::{ElectionView, EndedTerm};
@@ -58,8 +58,8 @@ impl DriverHandle {
         self.shared.admission.get_or_init(|| admission.clone());
     }
 
-    pub(crate) fn ballot_note(&self) -> &BallotNote {
-        &self.shared.ballot_note
+    pub(crate) fn ballot_keeper(&self) -> &BallotKeeper {
+        &self.shared.ballot_keeper
     }
 
     /// Returns a read-only handle to the same election.
@@ -307,10 +307,15 @@ fn record_end(view: &mut ElectionView, claim: &Claim, now: Now, reason: EndReaso
         _ => (Ending::Resigned, None),
     };
 
-    let noted =
-        view.steering.noted_cause.take().filter(|noted| noted.term == term && fits(&noted.cause, &why));
-    let ended_at =
-        noted.as_ref().and_then(|noted| noted.last_alive).map_or(claim.until, |at| at.earliest(claim.until));
+    let pending = view
+        .steering
+        .pending_cause
+        .take()
+        .filter(|pending| pending.term == term && fits(&pending.cause, &why));
+    let ended_at = pending
+        .as_ref()
+        .and_then(|pending| pending.last_alive)
+        .map_or(claim.until, |at| at.earliest(claim.until));
     let late_us = u64::try_from(now.at.observer_elapsed(ended_at).as_micros()).unwrap_or(u64::MAX);
     let to_us = now.wall_us.saturating_sub(late_us);
 
@@ -325,12 +330,12 @@ fn record_end(view: &mut ElectionView, claim: &Claim, now: Now, reason: EndReaso
         }
         _ => None,
     };
-    let cause = cause.or(noted.map(|noted| noted.cause));
+    let cause = cause.or(pending.map(|pending| pending.cause));
     let run = view.work.run_result(term);
     view.steering.ended = Some(EndedTerm { term, from_us: claim.since_wall_us, to_us, why, by, run, cause });
 }
 
-/// Whether a noted cause explains this ending. A leader may survive a late renewal, and end for another reason.
+/// Whether a pending cause explains this ending. A leader may survive a late renewal, and end for another reason.
 fn fits(cause: &Cause, ending: &Ending) -> bool {
     match cause {
         Cause::Operator | Cause::StatusFile => matches!(ending, Ending::Resigned | Ending::Interrupted),

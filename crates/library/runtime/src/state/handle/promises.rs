@@ -118,7 +118,7 @@ impl PromiseHandle {
             return false;
         }
         let cause = "a client may rely on promised time; clients that only watch ask with forMs=0";
-        if self.0.shared.ballot_note.close(&self.0.candidate_info().election, cause).is_err() {
+        if self.0.shared.ballot_keeper.close(&self.0.candidate_info().election, cause).is_err() {
             return false;
         }
         self.0.shared.update(|ElectionView { claim, observations, .. }| {

@@ -14,7 +14,7 @@ use super::{ElectionHandle, EventSink, SteeringHandle};
 use crate::admission::Admission;
 use crate::control::inbox::Inbox;
 use crate::report::events::{ElectionEvent, ElectionEventKind, EventReason};
-use crate::state::ballot_store::BallotNote;
+use crate::state::ballot_store::BallotKeeper;
 use crate::state::candidate_info::CandidateInfo;
 use crate::state::observed::CandidateActivity;
 use crate::state::view::ElectionView;
@@ -24,7 +24,7 @@ pub(super) struct SharedState {
     view: Mutex<Arc<ElectionView>>,
     /// The view's claim, for readers that must never wait. Only [`Self::set_claim`] writes either.
     pub(super) claim: ArcSwapOption<Claim>,
-    pub(super) ballot_note: BallotNote,
+    pub(super) ballot_keeper: BallotKeeper,
     /// The channel to watchers. Created lazily, because its buffer is larger than the rest of an election's
     /// state.
     pub(super) events: OnceLock<broadcast::Sender<ElectionEvent>>,
@@ -44,7 +44,7 @@ impl SharedState {
             view: Mutex::new(Arc::new(ElectionView::new(Arc::clone(&candidate_info), now))),
             candidate_info,
             claim: ArcSwapOption::empty(),
-            ballot_note: BallotNote::default(),
+            ballot_keeper: BallotKeeper::default(),
             events: OnceLock::new(),
             inbox: OnceLock::new(),
             admission: OnceLock::new(),

@@ -12,7 +12,7 @@ use super::shared::latch_work_tried;
 use crate::report::events::ElectionEvent;
 use crate::report::history::{Cause, Ending, HistoryEntry};
 use crate::report::status::Pause;
-use crate::state::view::{CountedChange, NotedCause, OtherClusterCandidates};
+use crate::state::view::{CountedChange, OtherClusterCandidates, PendingCause};
 
 /// Publishes an election's pause, history and handover reasons. Cannot begin, extend or end a leadership.
 #[derive(Clone)]
@@ -79,11 +79,11 @@ impl SteeringHandle {
         });
     }
 
-    /// Notes what is about to end `term`, for the history. `last_alive` is the work's last sign of life, if the
-    /// lease outlasts the work.
+    /// Records what is about to end `term`, for the history. `last_alive` is the work's last sign of life, if
+    /// the lease outlasts the work.
     pub fn record_cause(&self, term: Term, cause: Cause, last_alive: Option<Moment>) {
-        let noted = Box::new(NotedCause { term, cause, last_alive });
-        self.shared.update(|view| view.steering.noted_cause = Some(noted));
+        let pending = Box::new(PendingCause { term, cause, last_alive });
+        self.shared.update(|view| view.steering.pending_cause = Some(pending));
     }
 
     /// Returns and resets the results of the work since the last call.

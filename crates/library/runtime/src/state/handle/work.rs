@@ -66,7 +66,7 @@ impl WorkHandle {
     ///
     /// If a later process might still release a lease.
     pub fn forgo_crash_release(&self, cause: &str) -> io::Result<()> {
-        self.shared.ballot_note.close(&self.candidate_info().election, cause)
+        self.shared.ballot_keeper.close(&self.candidate_info().election, cause)
     }
 
     /// The handle for promises to clients.

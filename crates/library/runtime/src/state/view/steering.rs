@@ -14,7 +14,7 @@ use crate::report::status::Pause;
 /// How many ended pauses a candidate remembers, as many as the status page draws leaderships.
 const MAX_PAST_PAUSES: usize = 20;
 
-/// What steering has read from the voters, and what the election's task has noted for steering.
+/// What steering has read from the voters, and what the election's task has recorded for steering.
 #[derive(Clone, Default)]
 pub struct SteeringState {
     /// The pause that currently applies to the election, if any.
@@ -37,13 +37,13 @@ pub struct SteeringState {
     pub(crate) ended: Option<EndedTerm>,
     /// The term that is being handed over, the reason, and who requested the handover.
     pub(crate) handover: Option<(Term, Ending, Option<String>)>,
-    /// What would have caused the end of the latest term. Boxed, because most terms have nothing to note.
-    pub(crate) noted_cause: Option<Box<NotedCause>>,
+    /// What would have caused the end of the latest term. Boxed, because most terms have none.
+    pub(crate) pending_cause: Option<Box<PendingCause>>,
 }
 
 /// A cause that was noticed before its leadership has ended.
 #[derive(Clone)]
-pub(crate) struct NotedCause {
+pub(crate) struct PendingCause {
     pub(crate) term: Term,
     pub(crate) cause: Cause,
     /// The work's last sign of life, if the lease has outlasted the work.
