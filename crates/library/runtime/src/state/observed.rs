@@ -96,6 +96,14 @@ pub struct VoterState {
     pub is_own: bool,
     /// Whether the state follows the response to a poll that was sent recently, and not before a suspension.
     pub is_freshly_polled: bool,
+    /// What the protocol core does not track.
+    pub details: VoterDetails,
+}
+
+/// What a voter's responses and errors have shown to one election, beyond the protocol core's view. Not shared
+/// between elections, because an error such as `NOPERM` may concern the keys of only one.
+#[derive(Clone, Debug, Default)]
+pub struct VoterDetails {
     /// Whether the voter's last poll showed that the name is held on the former server of its address.
     pub is_reserved: bool,
     /// The holder's description in the voter's record: a [`HolderInfo`] as JSON.
@@ -117,16 +125,10 @@ pub struct VoterState {
 struct Voter {
     is_reachable: bool,
     is_duplicate: bool,
-    is_reserved: bool,
     last_seen: Option<LastObservation>,
-    who: Option<Arc<str>>,
     held_until: Option<Moment>,
     round_trip: Option<Duration>,
-    clock_offset: Option<f64>,
-    version: Option<Arc<str>>,
-    node: Option<Arc<str>>,
-    error: Option<Arc<str>>,
-    error_kind: Option<VoterErrorKind>,
+    details: VoterDetails,
 }
 
 /// The stored subset of a voter's last observation.
@@ -155,9 +157,7 @@ fn percent_left(key: LeaseKey, ttl: Duration) -> Option<u8> {
 
 impl Voter {
     fn new(state: VoterState, before: Option<LastObservation>) -> Self {
-        let VoterState {
-            view, is_own, is_reserved, who, clock_offset, version, node, error, error_kind, ..
-        } = state;
+        let VoterState { view, is_own, details, .. } = state;
         let last_seen = view.observation.map(|observation| LastObservation {
             standing: observation.standing,
             key: observation.key,
@@ -175,20 +175,7 @@ impl Voter {
         let is_reachable = view.reachable;
         let is_duplicate = view.same_server.is_some();
         let VoterView { held_until, round_trip, .. } = view;
-        Self {
-            is_reachable,
-            is_duplicate,
-            is_reserved,
-            last_seen,
-            who,
-            held_until,
-            round_trip,
-            clock_offset,
-            version,
-            node,
-            error,
-            error_kind,
-        }
+        Self { is_reachable, is_duplicate, last_seen, held_until, round_trip, details }
     }
 }
 
@@ -375,7 +362,7 @@ impl Observations {
     }
 
     pub(crate) fn failing_voters(&self) -> VoterSet {
-        self.voters_matching(|voter| !voter.is_responding() && voter.error.is_some())
+        self.voters_matching(|voter| !voter.is_responding() && voter.details.error.is_some())
     }
 
     /// The voters that hold another candidate's unexpired lease, or the lock of a client other than Quorate.
@@ -438,7 +425,12 @@ impl Observations {
                 has_expired: !voter.holds(ballot),
                 percent_left: last_seen.percent_left,
                 voter: index,
-                holder: voter.who.as_deref().map_or_default(HolderInfo::parse).leading(last_seen.term),
+                holder: voter
+                    .details
+                    .who
+                    .as_deref()
+                    .map_or_default(HolderInfo::parse)
+                    .leading(last_seen.term),
                 has_renewed: last_seen.changes > MAX_CHANGES_BY_ATTEMPT,
             })
         };
@@ -470,7 +462,7 @@ impl Observations {
     }
 
     pub(crate) fn voter_error_kind(&self, voter: VoterIndex) -> Option<VoterErrorKind> {
-        self.voters.get(voter)?.error_kind
+        self.voters.get(voter)?.details.error_kind
     }
 }
 
@@ -480,7 +472,7 @@ impl Voter {
     }
 
     fn shows_reservation(&self) -> bool {
-        self.is_responding() && self.is_reserved
+        self.is_responding() && self.details.is_reserved
     }
 
     fn holds_us(&self, now: Moment) -> bool {
@@ -501,6 +493,7 @@ impl Voter {
     /// The voter's entry in `/status`. `other` is the leader's ballot, if another candidate leads.
     fn status(&self, name: &str, leads: bool, other: Option<Ballot>, now: Moment) -> VoterStatus {
         let holds_us = leads && self.holds_us(now);
+        let details = &self.details;
         VoterStatus {
             name: name.to_owned(),
             reachable: self.is_responding(),
@@ -511,16 +504,16 @@ impl Voter {
             holds_us,
             holds_leader: holds_us || other.is_some_and(|ballot| self.holds(ballot)),
             round_trip_ms: self.round_trip.map(|took| round_to_hundredth(took.as_secs_f64() * 1e3)),
-            clock_offset_ms: self.clock_offset.map(|seconds| round_to_hundredth(seconds * 1e3)),
-            version: self.version.as_deref().map(str::to_owned),
-            node: self.node.as_deref().map(str::to_owned),
+            clock_offset_ms: details.clock_offset.map(|seconds| round_to_hundredth(seconds * 1e3)),
+            version: details.version.as_deref().map(str::to_owned),
+            node: details.node.as_deref().map(str::to_owned),
             foreign_key: self
                 .last_seen
                 .and_then(|seen| ForeignKey::of(seen.key))
-                .filter(|_| !self.is_reserved),
+                .filter(|_| !details.is_reserved),
             // A leader's last polls are from before its election.
             reserved: !leads && self.shows_reservation(),
-            error: self.error.as_deref().map(str::to_owned),
+            error: details.error.as_deref().map(str::to_owned),
         }
     }
 }

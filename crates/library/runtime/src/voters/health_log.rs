@@ -16,7 +16,7 @@ use super::send::CompletedRequest;
 use crate::report::metrics_sink::{MetricEvent, MetricsSink, OperationKind};
 use crate::report::status::{ForeignKey, HELD_ON_FORMER_SERVER};
 use crate::state::candidate_info::CandidateInfo;
-use crate::state::observed::VoterState;
+use crate::state::observed::{VoterDetails, VoterState};
 
 /// The minimum time between two logged errors of one voter, even if the voter flaps or the error changes.
 pub(crate) const MIN_LOG_INTERVAL: Duration = Duration::from_secs(10);
@@ -32,55 +32,45 @@ const PASSWORD_UNREADABLE: &str = "using the last password that could be read";
 #[allow(clippy::struct_excessive_bools, reason = "each is what was last seen or told of one thing")]
 #[derive(Debug, Default)]
 struct VoterEntry {
+    index: VoterIndex,
     name: Arc<str>,
     log: Arc<SharedLog>,
     last: Option<(Instance, u64)>,
-    /// The voter's errors. Boxed, because most voters never fail, and each election has an entry per voter.
-    errors: Option<Box<VoterErrors>>,
-    version: Option<Arc<str>>,
-    node: Option<Arc<str>>,
-    who: Option<Arc<str>>,
+    details: VoterDetails,
+    /// Boxed, because most voters never fail, and each election has an entry per voter.
+    errors: Option<Box<ErrorHistory>>,
     electorate: Option<Arc<str>>,
     foreign_format: Option<String>,
-    clock_offset: Option<f64>,
     is_duplicate: bool,
     has_completed_request: bool,
     /// The warnings that were last logged.
     warnings: Warnings,
     /// Whether another client's key without a TTL blocks the voter, as last logged.
     is_blocked: bool,
-    /// Whether the last poll showed that the name is held on the former server of the voter's address.
-    is_reserved: bool,
     /// Whether the voter was seen to lose its data, and may not vote again yet.
     is_joining: bool,
     /// Whether the voter was reported to have lost its data, and has stored no new data since.
     is_empty: bool,
 }
 
+/// When a voter has failed, and what was logged of that. The ongoing error itself is in [`VoterDetails`].
 #[derive(Debug, Default)]
-struct VoterErrors {
-    ongoing: Option<OngoingError>,
-    /// The message of the ongoing error.
-    text: Option<Arc<str>>,
-    logged: Option<Moment>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct OngoingError {
-    kind: VoterErrorKind,
-    operation: OperationKind,
+struct ErrorHistory {
+    /// When the voter began to fail.
     since: Moment,
     last: Moment,
+    last_operation: Option<OperationKind>,
+    logged: Option<Moment>,
     /// The kind of error that was last logged since the voter began to fail.
     logged_kind: Option<VoterErrorKind>,
 }
 
-impl OngoingError {
-    /// Whether a response to this operation at `at` shows that the error is over.
-    fn is_over(&self, operation: OperationKind, at: Moment) -> bool {
+impl ErrorHistory {
+    /// Whether a response to this operation at `at` shows that the ongoing error of this kind is over.
+    fn is_over(&self, kind: VoterErrorKind, operation: OperationKind, at: Moment) -> bool {
         // Some errors affect only some operations: a full server, for example, still serves reads.
         let hits_some_operations = matches!(
-            self.kind,
+            kind,
             VoterErrorKind::NoPerm
                 | VoterErrorKind::Misconf
                 | VoterErrorKind::ReadOnly
@@ -89,7 +79,7 @@ impl OngoingError {
                 | VoterErrorKind::Other
         );
         let is_recent = at.leader_elapsed(self.last) < MIN_LOG_INTERVAL;
-        !(hits_some_operations && is_recent && operation != self.operation)
+        !(hits_some_operations && is_recent && Some(operation) != self.last_operation)
     }
 }
 
@@ -117,9 +107,8 @@ pub(crate) struct VoterHealth {
 
 impl VoterHealth {
     pub(crate) fn new(info: &CandidateInfo, logs: impl IntoIterator<Item = Arc<SharedLog>>) -> Self {
-        let entry =
-            |(name, log): (&Arc<str>, _)| VoterEntry { name: Arc::clone(name), log, ..VoterEntry::default() };
-        let voters = info.voters.names().iter().zip(logs).map(entry).collect();
+        let entry = |(index, (name, log))| VoterEntry { index, name, log, ..VoterEntry::default() };
+        let voters = info.voters.names().iter().cloned().zip(logs).enumerate().map(entry).collect();
         Self { log_source: LogSource { election: info.election.clone(), ttl: info.ttl }, voters }
     }
 
@@ -143,27 +132,23 @@ impl VoterHealth {
     }
 
     pub(crate) fn has_error(&self, voter: VoterIndex) -> bool {
-        self.voters
-            .get(voter)
-            .and_then(|entry| entry.errors.as_ref())
-            .is_some_and(|errors| errors.ongoing.is_some())
+        self.error(voter).is_some()
     }
 
     /// The voters that have an ongoing error, each with its kind, as in `b (timeout)`.
     pub(crate) fn failing(&self) -> Vec<String> {
-        let describe = |entry: &VoterEntry| {
-            Some(format!("{} ({})", entry.name, entry.errors.as_ref()?.ongoing?.kind.word()))
-        };
+        let describe =
+            |entry: &VoterEntry| Some(format!("{} ({})", entry.name, entry.details.error_kind?.word()));
         self.voters.iter().filter_map(describe).collect()
     }
 
     /// The voter's ongoing error, with its remedy.
     pub(crate) fn error(&self, voter: VoterIndex) -> Option<&str> {
-        self.voters.get(voter)?.errors.as_ref()?.text.as_deref()
+        self.voters.get(voter)?.details.error.as_deref()
     }
 
     pub(crate) fn who(&self, voter: VoterIndex) -> Option<&str> {
-        self.voters.get(voter)?.who.as_deref()
+        self.voters.get(voter)?.details.who.as_deref()
     }
 
     pub(crate) fn electorate(&self, voter: VoterIndex) -> Option<&str> {
@@ -199,8 +184,8 @@ impl VoterHealth {
     ) -> bool {
         let CompletedRequest { sent, reply } = completed;
         let texts = reply.details.as_ref().map(|details| {
-            let version = self.intern(&details.server_version, |entry| entry.version.as_ref());
-            let who = self.intern(&details.who, |entry| entry.who.as_ref());
+            let version = self.intern(&details.server_version, |entry| entry.details.version.as_ref());
+            let who = self.intern(&details.who, |entry| entry.details.who.as_ref());
             let electorate = details.electorate.as_ref();
             (version, who, electorate.map(|text| self.intern(text, |entry| entry.electorate.as_ref())))
         });
@@ -208,48 +193,42 @@ impl VoterHealth {
         let Some(entry) = self.voters.get_mut(sent.voter) else { return false };
         entry.has_completed_request = true;
         if let (Some(details), Some((version, who, electorate))) = (&reply.details, texts) {
-            (entry.version, entry.who, entry.electorate) = (Some(version), Some(who), electorate);
+            (entry.details.version, entry.details.who) = (Some(version), Some(who));
+            entry.electorate = electorate;
             entry.foreign_format.clone_from(&details.foreign_format);
-            if entry.node.as_deref() != details.node.as_deref() {
-                entry.node = details.node.as_deref().map(Arc::from);
+            if entry.details.node.as_deref() != details.node.as_deref() {
+                entry.details.node = details.node.as_deref().map(Arc::from);
             }
         }
 
-        if reply.response != VoterResponse::Silent {
-            let took = reply.received.leader_elapsed(sent.at);
-            metrics_sink.record(MetricEvent::VoterResponse {
-                voter: sent.voter,
-                operation: sent.operation,
-                took,
-            });
+        let (source, voter, operation, at) = (&self.log_source, sent.voter, sent.operation, reply.received);
+        if let Some(error) = &reply.error {
+            metrics_sink.record(MetricEvent::VoterError { voter, kind: error.kind });
+            entry.record_error(source, error, operation, at);
+        }
+        if reply.response == VoterResponse::Silent {
+            return false;
         }
 
-        match &reply.error {
-            Some(error) => {
-                metrics_sink.record(MetricEvent::VoterError { voter: sent.voter, kind: error.kind });
-                entry.record_error(&self.log_source, error, sent.operation, reply.received);
+        let took = at.leader_elapsed(sent.at);
+        metrics_sink.record(MetricEvent::VoterResponse { voter, operation, took });
+        if reply.error.is_none() {
+            entry.record_success(source, operation, at);
+        }
+
+        if operation == OperationKind::Observe {
+            entry.record_reservation(source, reply.is_reserved(), at);
+            // Only read-only polls get the response `Amnesia` (the voter has no data). A candidate's poll would
+            // have initialized the empty voter.
+            if reply.response == VoterResponse::Amnesia {
+                entry.record_empty(source, at, metrics_sink);
             }
-            None if reply.response != VoterResponse::Silent => {
-                entry.record_success(&self.log_source, sent.operation, reply.received);
-            }
-            None => {}
-        }
-
-        if sent.operation == OperationKind::Observe && reply.response != VoterResponse::Silent {
-            entry.record_reservation(&self.log_source, reply.is_reserved(), reply.received);
-        }
-
-        // Only read-only polls get the response `Amnesia` (the voter has no data). A candidate's poll would
-        // have initialized the empty voter.
-        if sent.operation == OperationKind::Observe && reply.response == VoterResponse::Amnesia {
-            entry.record_empty(&self.log_source, (sent.voter, reply.received), metrics_sink);
         }
 
         let VoterResponse::Observed(observation) = &reply.response else { return false };
-        let took = reply.received.leader_elapsed(sent.at);
-        entry.clock_offset = Some(clock_offset_seconds(now, reply.received, took, observation));
-        entry.record_key_state(&self.log_source.election, observation.key);
-        entry.record_observation(&self.log_source, observation, (sent.voter, reply.received), metrics_sink)
+        entry.details.clock_offset = Some(clock_offset_seconds(now, at, took, observation));
+        entry.record_key_state(&source.election, observation.key);
+        entry.record_observation(source, observation, at, metrics_sink)
     }
 
     /// Interns a string from a voter's response. Most voters send identical strings, which share one
@@ -340,39 +319,29 @@ impl VoterHealth {
 
         let duplicate = duplicate
             .map(|other| Arc::from(format!("is the same server as the voter {other}: neither counts")));
-        VoterState {
-            view: *view,
-            is_own: false,
-            is_freshly_polled: false,
-            is_reserved: entry.is_reserved,
-            who: entry.who.clone(),
-            clock_offset: entry.clock_offset,
-            version: entry.version.clone(),
-            node: entry.node.clone(),
-            error: entry.errors.as_ref().and_then(|errors| errors.text.clone()).or(duplicate),
-            error_kind: entry.errors.as_ref().and_then(|errors| Some(errors.ongoing?.kind)),
-        }
+        let mut details = entry.details.clone();
+        details.error = details.error.or(duplicate);
+        VoterState { view: *view, is_own: false, is_freshly_polled: false, details }
     }
 }
 
 impl VoterEntry {
     fn record_error(&mut self, source: &LogSource, error: &VoterError, operation: OperationKind, at: Moment) {
-        let errors = self.errors.get_or_insert_default();
-        let before = errors.ongoing;
-        let since = before.map_or(at, |known| known.since);
-        let logged_kind = before.and_then(|known| known.logged_kind);
-        if before.is_none_or(|known| known.kind != error.kind) {
-            errors.text = Some(Arc::from(error.to_string()));
+        let before = self.details.error_kind.replace(error.kind);
+        if before != Some(error.kind) {
+            self.details.error = Some(Arc::from(error.to_string()));
         }
+
+        let errors = self.errors.get_or_insert_default();
+        if before.is_none() {
+            (errors.since, errors.logged_kind) = (at, None);
+        }
+        (errors.last, errors.last_operation) = (at, Some(operation));
 
         let is_rate_limited =
             errors.logged.is_some_and(|logged| at.leader_elapsed(logged) < MIN_LOG_INTERVAL);
-        let is_due = logged_kind != Some(error.kind) && !is_rate_limited;
-        let logged_kind = if is_due { Some(error.kind) } else { logged_kind };
-        errors.ongoing = Some(OngoingError { kind: error.kind, operation, since, last: at, logged_kind });
-
-        if is_due {
-            errors.logged = Some(at);
+        if errors.logged_kind != Some(error.kind) && !is_rate_limited {
+            (errors.logged, errors.logged_kind) = (Some(at), Some(error.kind));
             let election = &source.election;
             let kind = error.kind.word();
             // These kinds of error may concern only this election's keys, so each election logs them.
@@ -387,11 +356,13 @@ impl VoterEntry {
     }
 
     fn record_success(&mut self, source: &LogSource, operation: OperationKind, at: Moment) {
-        let Some(errors) = &mut self.errors else { return };
-        let Some(known) = errors.ongoing.take_if(|known| known.is_over(operation, at)) else { return };
-        errors.text = None;
-        if known.logged_kind.is_some() && source.is_first(&self.log, ("error", ""), at) {
-            let after_ms = whole_ms(at.leader_elapsed(known.since));
+        let Some(kind) = self.details.error_kind else { return };
+        let Some(errors) = self.errors.as_ref().filter(|errors| errors.is_over(kind, operation, at)) else {
+            return;
+        };
+        (self.details.error, self.details.error_kind) = (None, None);
+        if errors.logged_kind.is_some() && source.is_first(&self.log, ("error", ""), at) {
+            let after_ms = whole_ms(at.leader_elapsed(errors.since));
             tracing::info!(election = %source.election, voter = %self.name, after_ms, "voter answers again");
         }
     }
@@ -410,7 +381,7 @@ impl VoterEntry {
     }
 
     fn record_reservation(&mut self, source: &LogSource, is_reserved: bool, at: Moment) {
-        if std::mem::replace(&mut self.is_reserved, is_reserved) == is_reserved {
+        if std::mem::replace(&mut self.details.is_reserved, is_reserved) == is_reserved {
             return;
         }
         let election = &source.election;
@@ -422,37 +393,27 @@ impl VoterEntry {
     }
 
     /// Reports once that an empty voter has lost its data. A voter that was never seen with data is only new.
-    fn record_empty(
-        &mut self,
-        source: &LogSource,
-        (voter, at): (VoterIndex, Moment),
-        metrics_sink: &dyn MetricsSink,
-    ) {
+    fn record_empty(&mut self, source: &LogSource, at: Moment, metrics_sink: &dyn MetricsSink) {
         if self.last.is_some() && !self.is_empty {
             self.is_empty = true;
-            self.report_data_loss(source, (voter, at), metrics_sink);
+            self.report_data_loss(source, at, metrics_sink);
         }
     }
 
-    fn report_data_loss(
-        &self,
-        source: &LogSource,
-        (voter, at): (VoterIndex, Moment),
-        metrics_sink: &dyn MetricsSink,
-    ) {
+    fn report_data_loss(&self, source: &LogSource, at: Moment, metrics_sink: &dyn MetricsSink) {
         if source.is_first(&self.log, ("data", "lost"), at) {
             tracing::warn!(election = %source.election, voter = %self.name,
                 possible_causes = CAUSES_OF_DATA_LOSS,
                 "voter lost its data; it cannot vote until it has rejoined");
         }
-        metrics_sink.record(MetricEvent::Amnesia { voter });
+        metrics_sink.record(MetricEvent::Amnesia { voter: self.index });
     }
 
     fn record_observation(
         &mut self,
         source: &LogSource,
         observation: &Observation,
-        (voter, at): (VoterIndex, Moment),
+        at: Moment,
         metrics_sink: &dyn MetricsSink,
     ) -> bool {
         let shown = (observation.seen.instance, observation.seen.version);
@@ -460,7 +421,7 @@ impl VoterEntry {
         let has_lost_data = last.is_some_and(|(instance, _)| instance != shown.0);
         let is_reported = std::mem::take(&mut self.is_empty);
         if has_lost_data && !is_reported {
-            self.report_data_loss(source, (voter, at), metrics_sink);
+            self.report_data_loss(source, at, metrics_sink);
         }
 
         let memory = &observation.memory;
