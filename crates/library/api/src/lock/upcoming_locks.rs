@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::{join, join_all};
-use futures_util::stream::{FuturesUnordered, StreamExt};
-use quorate_proto::{Timing, VoterIndex, VoterSet};
-use quorate_runtime::{ScopedVoter, TRY_LOCK_ROUND_TRIPS};
+use futures_util::stream::FuturesUnordered;
+use quorate_proto::{Timing, VoterIndex};
+use quorate_runtime::{ScopedVoter, TRY_LOCK_ROUND_TRIPS, until_quorum};
 
 use super::LockBuilder;
 
@@ -78,18 +78,9 @@ impl<'a> UpcomingLockWatcher<'a> {
     pub(super) async fn store_wait_time_once(&self) {
         let names = self.later_names();
         let list = self.lock.voters.node(self.lock.candidate.prefix()).lists().list();
-        let mut marking: FuturesUnordered<_> =
+        let marking: FuturesUnordered<_> =
             self.voters().map(|voter| self.store_wait_time_at(voter, names)).collect();
-        let at_quorum = async {
-            let mut marked = VoterSet::EMPTY;
-            while !list.is_quorum(marked)
-                && let Some(voter) = marking.next().await
-            {
-                if let Some(voter) = voter {
-                    marked.insert(voter);
-                }
-            }
-        };
+        let at_quorum = until_quorum(marking, |marked| list.is_quorum(marked));
         let _ = tokio::time::timeout(self.timing.voter_timeout * TRY_LOCK_ROUND_TRIPS, at_quorum).await;
     }
 

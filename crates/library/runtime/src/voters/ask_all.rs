@@ -1,10 +1,11 @@
-//! Sends a request to each voter, without waiting a full timeout for voters that are known to be down.
+//! Collects the responses to a request to each voter, without waiting a full timeout for voters that are down.
 
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use futures_util::stream::{Stream, StreamExt};
 use quorate_host::clock;
-use quorate_proto::VoterSet;
+use quorate_proto::{VoterIndex, VoterSet};
 use quorate_redis::VoterError;
 use tokio::sync::watch;
 
@@ -27,6 +28,21 @@ pub async fn ask_all<F: Future>(
         pending.push(send_one(scoped_voter, request, is_response, &responded));
     }
     join_all(pending).await
+}
+
+/// Collects voters from `responses` until they are a quorum, or the stream ends. `None` is a failed request.
+/// The remaining requests are cancelled when the stream is dropped, so lend the stream to keep them.
+pub async fn until_quorum(
+    mut responses: impl Stream<Item = Option<VoterIndex>> + Unpin,
+    is_quorum: impl Fn(VoterSet) -> bool,
+) -> VoterSet {
+    let mut responded = VoterSet::EMPTY;
+    while !is_quorum(responded)
+        && let Some(voter) = responses.next().await
+    {
+        responded = responded.with(voter.into_iter().collect());
+    }
+    responded
 }
 
 async fn send_one<F: Future>(

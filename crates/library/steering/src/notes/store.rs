@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_proto::{VoterIndex, VoterList, VoterSet};
 use quorate_redis::{Note, NotesKey, Notification, Scope, VoterError, VoterLists};
-use quorate_runtime::{ScopedVoter, ask_all};
+use quorate_runtime::{ScopedVoter, ask_all, until_quorum};
 use tokio::sync::mpsc;
 
 /// The voters of a key prefix, as a store for notes (short texts with a TTL). Clones share the connections.
@@ -141,20 +141,15 @@ impl NoteStore {
     ) -> Responses {
         let key = &key;
         let exchange = |voter| async move { (voter, self.exchange_at(voter, key, notes).await) };
-        let mut pending: FuturesUnordered<_> =
-            self.active_voters().map(|(voter, _)| exchange(voter)).collect();
+        let pending: FuturesUnordered<_> = self.active_voters().map(|(voter, _)| exchange(voter)).collect();
         let mut responses = Responses::default();
-        while !self.is_quorum(&responses)
-            && let Some((voter, response)) = pending.next().await
-        {
+        let mut responding = pending.map(|(voter, response)| {
+            let responded = response.is_ok().then_some(voter);
             responses.add(voter, response);
-        }
-        let others = async {
-            while let Some((voter, response)) = pending.next().await {
-                responses.add(voter, response);
-            }
-        };
-        let _ = tokio::time::timeout(grace, others).await;
+            responded
+        });
+        until_quorum(&mut responding, |voters| self.list().is_quorum(voters)).await;
+        let _ = tokio::time::timeout(grace, responding.count()).await;
         responses
     }
 

@@ -6,7 +6,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::{clock, task};
 use quorate_proto::VoterSet;
 use quorate_redis::{Reply, Voter};
-use quorate_runtime::{BoxFuture, PauseCopyPlan};
+use quorate_runtime::{BoxFuture, PauseCopyPlan, until_quorum};
 use tokio::time::{sleep, timeout};
 
 use crate::notes::store::NoteStore;
@@ -47,17 +47,14 @@ async fn copy(plan: PauseCopyPlan, store: &NoteStore) -> Option<VoterSet> {
     let read = |voter| async move { (voter, RequestStore(store).exchange_at(voter, &[]).await) };
     let mut reads: FuturesUnordered<_> = plan.sources.iter().map(read).collect();
     let mut requests = OperatorRequests::default();
-    let mut responded = VoterSet::EMPTY;
-    while !plan.list.is_quorum(responded.intersection(plan.voters_with_floor)) {
-        match reads.next().await {
-            Some((voter, Ok(notes))) => {
-                requests.learn(clock::now().at, &notes);
-                responded.insert(voter);
-            }
-            Some((_, Err(_))) => {}
-            None if plan.needs_quorum => return None,
-            None => break,
-        }
+    let responding = reads.by_ref().map(|(voter, notes)| {
+        requests.learn(clock::now().at, &notes.ok()?);
+        Some(voter)
+    });
+    let is_quorum = |voters: VoterSet| plan.list.is_quorum(voters.intersection(plan.voters_with_floor));
+    let responded = until_quorum(responding, is_quorum).await;
+    if plan.needs_quorum && !is_quorum(responded) {
+        return None;
     }
     write(plan, requests, store).await.then_some(responded)
 }
