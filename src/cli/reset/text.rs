@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::time::Duration;
 
 use quorate_admin::Response;
 use quorate_admin::reset::{Reset, StoredList, SurveyResponse};
@@ -10,7 +9,7 @@ use quorate_admin::wording::{holder_name, join_names};
 use quorate_config::Config;
 use quorate_proto::Term;
 use quorate_redis::{ReleaseSubscribers, Survey, SurveyedKey, VoterErrorKind, VoterLists};
-use quorate_runtime::HolderInfo;
+use quorate_runtime::{HolderInfo, seconds};
 
 pub(super) fn nothing_to_remove(key_prefix: &str) -> String {
     format!(
@@ -70,7 +69,7 @@ pub(super) fn describe_plan(config: &Config, reset: &Reset) -> String {
         .iter()
         .filter(|voter| voter.result.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm));
     let unknown: Vec<&str> = denied.map(|voter| voter.name.as_str()).collect();
-    let wait = format_seconds(plan.wait);
+    let wait = seconds(plan.wait);
     let _ = writeln!(
         text,
         "\nIf nothing changes for {wait}, everything that {} store for the key prefix {} will be removed: that concerns every \
@@ -168,12 +167,6 @@ pub(super) fn describe_removal(key_prefix: &str, at: &[&str]) -> String {
          an epoch reset; its terms start from the current time and are larger than all before.\n",
         join_names(at)
     )
-}
-
-/// Formats a duration in seconds, rounded up to a tenth.
-fn format_seconds(duration: Duration) -> String {
-    let tenths = duration.as_millis().div_ceil(100);
-    format!("{}.{} s", tenths / 10, tenths % 10)
 }
 
 #[cfg(test)]
