@@ -1,9 +1,10 @@
 //! Campaigns in the background, for programs whose framework has the main loop.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use quorate::{EndReason, Error};
+use quorate_host::sync::Mutex;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -39,7 +40,7 @@ struct CurrentLease(Arc<Mutex<Option<Lease>>>);
 
 impl CurrentLease {
     fn get(&self) -> MutexGuard<'_, Option<Lease>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

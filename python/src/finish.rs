@@ -3,9 +3,10 @@
 //! Promise: once the request has returned, the election's leadership is false, and no campaign runs. Nothing is
 //! released here, because the work may still run.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use quorate::Leadership;
+use quorate_host::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use crate::lease::{Lease, WeakLease};
@@ -22,7 +23,7 @@ pub struct Finish {
 impl Finish {
     pub fn request(&self) {
         self.requested.cancel();
-        self.latest().give_up();
+        self.latest.lock().give_up();
     }
 
     pub fn is_requested(&self) -> bool {
@@ -37,15 +38,11 @@ impl Finish {
     /// Creates the lease for a leadership that was just won, so that the request reaches its work.
     pub fn lease(&self, leadership: Leadership, service: &'static Service) -> Lease {
         let lease = Lease::for_election(leadership, service);
-        *self.latest() = lease.downgrade();
+        *self.latest.lock() = lease.downgrade();
         // A request since the end of the campaign has found the previous lease.
         if self.is_requested() {
-            self.latest().give_up();
+            self.latest.lock().give_up();
         }
         lease
-    }
-
-    fn latest(&self) -> MutexGuard<'_, WeakLease> {
-        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

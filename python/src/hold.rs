@@ -3,10 +3,11 @@
 //! The voters keep a lock for one TTL at most, so only a running process can hold it for longer.
 
 use std::mem;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::MutexGuard;
 use std::time::Duration;
 
 use pyo3::prelude::*;
+use quorate_host::sync::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
@@ -54,7 +55,7 @@ pub struct Holds(Mutex<TaskTracker>);
 
 impl Holds {
     fn tasks(&self) -> MutexGuard<'_, TaskTracker> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     pub fn spawn(&self, hold: impl Future<Output = ()> + Send + 'static, runtime: &Handle) {

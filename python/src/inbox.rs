@@ -5,9 +5,10 @@
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
 use std::mem;
 use std::os::fd::{AsRawFd, RawFd};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
 use pyo3::prelude::*;
+use quorate_host::sync::Mutex;
 
 use crate::errors;
 use crate::process_local::ProcessLocal;
@@ -90,7 +91,7 @@ impl Inbox {
 
 impl Pipe {
     fn keys(&self) -> MutexGuard<'_, Vec<u64>> {
-        self.keys.lock().unwrap_or_else(PoisonError::into_inner)
+        self.keys.lock()
     }
 }
 

@@ -1,10 +1,11 @@
 //! An operation that takes time, and how Python waits for it.
 
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
+use quorate_host::sync::Mutex;
 use tokio::task::AbortHandle;
 
 use crate::deadline::Deadline;
@@ -148,7 +149,7 @@ impl Outcome {
     }
 
     fn slot(&self) -> MutexGuard<'_, Slot> {
-        self.slot.lock().unwrap_or_else(PoisonError::into_inner)
+        self.slot.lock()
     }
 
     fn check_deadline(&self) -> Option<Duration> {

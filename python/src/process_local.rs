@@ -5,7 +5,8 @@
 
 use std::process;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+
+use quorate_host::sync::Mutex;
 
 /// The number of forks between the first process and this one. A process ID is not enough: it may repeat in
 /// other PID namespaces.
@@ -68,13 +69,13 @@ impl<T: Clone> PerProcess<T> {
 
     /// The value, if this process has made it.
     pub fn existing(&self) -> Option<T> {
-        let current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let current = self.current.lock();
         current.as_ref().and_then(ProcessLocal::get).cloned()
     }
 
     /// Removes the value, if this process has made it.
     pub fn take(&self) -> Option<T> {
-        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut current = self.current.lock();
         let value = current.as_ref().and_then(ProcessLocal::get).cloned();
         *current = None;
         value
@@ -82,7 +83,7 @@ impl<T: Clone> PerProcess<T> {
 
     /// Returns this process's value, which `make` creates on first use. `make` must not run Python code.
     pub fn get<E>(&self, make: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
-        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut current = self.current.lock();
         if let Some(value) = current.as_ref().and_then(ProcessLocal::get) {
             return Ok(value.clone());
         }

@@ -8,11 +8,12 @@ use std::mem;
 use std::panic::resume_unwind;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, MutexGuard, Weak};
 use std::thread;
 use std::time::Duration;
 
 use pyo3::prelude::*;
+use quorate_host::sync::Mutex;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
@@ -133,7 +134,7 @@ impl Service {
 
     /// Waits until the thread for logs is attached to the interpreter.
     fn wait_for_log_thread(&self) {
-        let attaching = self.attaching.lock().unwrap_or_else(PoisonError::into_inner);
+        let attaching = self.attaching.lock();
         // An error means that the thread is attached, or that the wait timed out on a busy machine.
         let _ = attaching.recv_timeout(FORK_PAUSE_TIMEOUT);
     }
@@ -156,7 +157,7 @@ impl Service {
     }
 
     pub fn leases(&self) -> MutexGuard<'_, Leases> {
-        self.leases.lock().unwrap_or_else(PoisonError::into_inner)
+        self.leases.lock()
     }
 
     /// Returns a shutdown token for a candidate. The program's exit cancels the token, unless the candidate

@@ -3,10 +3,11 @@
 use std::fmt;
 use std::future::pending;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_runtime::{
     self as driver, CandidateControl, ElectionProgress, ForeignRecord, Leader, Snapshot,
     TRY_LOCK_ROUND_TRIPS, Verifier, VoterStatus,

@@ -4,11 +4,12 @@ mod hold_limit;
 
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_runtime::{Claim, ElectionProgress};
 use tokio_util::task::AbortOnDropHandle;
@@ -150,7 +151,7 @@ impl Leadership {
     #[must_use]
     pub fn remaining(&self) -> Duration {
         let Some(until) = self.guard.valid_until() else { return Duration::ZERO };
-        let mut promised = self.guard.promised.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut promised = self.guard.promised.lock();
         *promised = Some(promised.map_or(until, |before| before.latest(until)));
         drop(promised);
         until.observer_elapsed(clock::now().at)
@@ -343,7 +344,7 @@ impl SharedElection {
 impl Drop for LeadershipGuard {
     fn drop(&mut self) {
         let is_resigned = self.is_resigned.load(Ordering::SeqCst);
-        let promised = *self.promised.lock().unwrap_or_else(PoisonError::into_inner);
+        let promised = *self.promised.lock();
         let release = self.inner.remove_limit(self.term).map(HoldLimit::release);
         let claim = self.inner.claim_of(self.term);
         let claimed = claim.map(|claim| release.map_or(claim.until, |release| claim.until.earliest(release)));

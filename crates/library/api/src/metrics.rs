@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
 use prometheus::TextEncoder;
 use prometheus::proto::MetricFamily;
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_runtime::admission::Admission;
 use quorate_runtime::{CandidateInfo, ElectionHandle, MetricsSink, metrics};
 use quorate_steering::Directory;
@@ -76,7 +77,7 @@ impl Metrics {
     /// Adds metrics of how many requests for `voters` this program has queued or refused. The voters of a
     /// registered election are included automatically.
     pub fn watch(&self, voters: &Voters) {
-        push_unique(&mut self.watched_admissions(), &voters.admission);
+        push_unique(&mut self.watched_admissions.lock(), &voters.admission);
     }
 
     /// All series in Prometheus's text format, with the state of the elections at this call. Asks no voter.
@@ -90,7 +91,7 @@ impl Metrics {
         // Copy the sources, so that an election that ends does not wait for a scrape.
         let sources: Vec<Source> = self.sources().values().cloned().collect();
         let all = sources.iter().map(|source| (&*source.series, source.elections()));
-        let mut admissions = self.watched_admissions().clone();
+        let mut admissions = self.watched_admissions.lock().clone();
         for source in &sources {
             push_unique(&mut admissions, &source.admission);
         }
@@ -120,11 +121,7 @@ impl Metrics {
     }
 
     fn sources(&self) -> MutexGuard<'_, BTreeMap<String, Source>> {
-        self.sources.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn watched_admissions(&self) -> MutexGuard<'_, Vec<Admission>> {
-        self.watched_admissions.lock().unwrap_or_else(PoisonError::into_inner)
+        self.sources.lock()
     }
 }
 

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use quorate_host::files::{self, FileError};
+use quorate_host::sync::Mutex;
 use quorate_proto::TrustServers;
 use quorate_redis::{
     Credentials, Endpoint, Listed, PasswordSource, Secret, TlsIdentity, TlsSettings, Voter, VoterLists,
@@ -127,7 +128,7 @@ impl Voters {
 
     /// The node that runs this program's elections under `key_prefix`, created on first use.
     pub(super) fn node(&self, key_prefix: &str) -> Node {
-        let mut nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut nodes = self.nodes.lock();
         if let Some(node) = nodes.get(key_prefix) {
             return node.clone();
         }

@@ -2,9 +2,9 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
 
 use crate::kernel_files::{CONTROL_GROUP_MOUNTS, ControlGroup};
+use crate::sync::Mutex;
 
 /// The minimum number of quota periods in a sample, counting only periods in which the control group ran.
 /// Five periods usually take half a second.
@@ -69,7 +69,7 @@ impl Quota {
         let periods = counter("nr_periods ")?;
         let throttled = counter("nr_throttled ")?;
         // Do not block on the lock: the caller may be the thread that has to kill the work on time.
-        let mut last = LAST_SAMPLE.try_lock().ok()?;
+        let mut last = LAST_SAMPLE.try_lock()?;
         let new_periods = periods.saturating_sub(last.periods);
         if new_periods >= MIN_PERIODS_PER_SAMPLE {
             let was_mostly_throttled = 2 * throttled.saturating_sub(last.throttled) >= new_periods;

@@ -28,4 +28,5 @@ pub mod random;
 pub mod simulated;
 pub mod stopwatch;
 pub mod style;
+pub mod sync;
 pub mod task;

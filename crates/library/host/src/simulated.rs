@@ -8,13 +8,14 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use quorate_proto::Now;
 
 use crate::net::Stream;
+use crate::sync::Mutex;
 
 /// The outcome of a request to the simulated network.
 pub type Pending<T> = Pin<Box<dyn Future<Output = io::Result<T>> + Send>>;
@@ -81,7 +82,7 @@ pub(crate) fn current() -> Option<Arc<dyn Process>> {
 
 impl Locals {
     pub(crate) fn get<T: Default + Send + Sync + 'static>(&self, address: usize) -> Arc<T> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         let value = all.entry(address).or_insert_with(|| Arc::new(T::default()));
         // The downcast cannot fail, because each address belongs to one static of one type.
         Arc::clone(value).downcast().unwrap_or_default()

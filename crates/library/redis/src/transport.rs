@@ -137,7 +137,7 @@ impl Resolver {
 pub(super) struct Dialer {
     resolver: Resolver,
     /// Of a name with several IP addresses, the one that last accepted a connection.
-    last_address: Arc<std::sync::Mutex<Option<SocketAddr>>>,
+    last_address: Arc<quorate_host::sync::Mutex<Option<SocketAddr>>>,
     /// Whether the next connection tries `last_address` first. Otherwise it tries that address last, because it
     /// replaces a connection that has failed, perhaps to a proxy that still accepts.
     prefers_last_address: AtomicBool,
@@ -149,9 +149,9 @@ pub(super) struct Dialer {
     /// scheme.
     has_ever_connected: AtomicBool,
     /// When the server last responded to a step of connecting.
-    last_connect_progress: std::sync::Mutex<Moment>,
+    last_connect_progress: quorate_host::sync::Mutex<Moment>,
     /// The server's certificate in the latest handshake.
-    certificate: std::sync::Mutex<Option<CertificateValidity>>,
+    certificate: quorate_host::sync::Mutex<Option<CertificateValidity>>,
 }
 
 impl Dialer {
@@ -169,15 +169,15 @@ impl Dialer {
     }
 
     pub(super) fn certificate(&self) -> Option<CertificateValidity> {
-        *crate::lock(&self.certificate)
+        *self.certificate.lock()
     }
 
     pub(super) fn record_connect_progress(&self) {
-        *crate::lock(&self.last_connect_progress) = clock::now().at;
+        *self.last_connect_progress.lock() = clock::now().at;
     }
 
     pub(super) fn last_connect_progress(&self) -> Moment {
-        *crate::lock(&self.last_connect_progress)
+        *self.last_connect_progress.lock()
     }
 
     /// Records that a connection was opened successfully, so that later errors are not blamed on the URL's
@@ -221,14 +221,14 @@ impl Dialer {
         let addresses = self.resolver.resolve(host, port).await?;
         let has_several = addresses.len() > 1;
         let prefers_last = self.prefers_last_address.load(Ordering::Relaxed);
-        let addresses = in_dialling_order(addresses, *crate::lock(&self.last_address), prefers_last);
+        let addresses = in_dialling_order(addresses, *self.last_address.lock(), prefers_last);
         let connect = |address| async move {
             let socket = net::connect(address).await.map_err(|error| VoterError::from_io_error(&error))?;
             Ok((address, socket))
         };
         let (address, socket) = first_success(addresses.into_iter().map(connect).collect(), timeouts).await?;
         if has_several {
-            *crate::lock(&self.last_address) = Some(address);
+            *self.last_address.lock() = Some(address);
         }
         self.is_connected.store(true, Ordering::Relaxed);
         self.record_connect_progress();
@@ -258,7 +258,7 @@ pub(super) async fn dial(
             dialer.is_connected.store(session.is_err(), Ordering::Relaxed);
             let session = session.map_err(|error| tls::handshake_error(&error))?;
             let validity = session.get_ref().1.peer_certificates().and_then(CertificateValidity::of_chain);
-            *crate::lock(&dialer.certificate) = validity;
+            *dialer.certificate.lock() = validity;
             Box::new(session)
         }
     };

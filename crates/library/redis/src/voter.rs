@@ -5,10 +5,11 @@ pub(crate) mod warnings;
 
 use std::collections::BTreeMap;
 use std::pin::pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_proto::{Ballot, ClockReading, Instance, KnownVoter, VoterRequest, VoterResponse};
 use tokio::sync::{mpsc, oneshot};
 
@@ -20,7 +21,6 @@ use crate::link::group::GroupSurvey;
 use crate::link::shared_connection::{CONNECT_STEP_TIMEOUT, CONNECT_TIMEOUT, CONNECT_TIMEOUT_FACTOR};
 use crate::link::shared_log::SharedLog;
 use crate::link::subscriptions::Notification;
-use crate::lock;
 use crate::operations::admin::Admin;
 use crate::operations::inspection::{Backend, Inspection, Inspector, backends};
 use crate::operations::notes::{Note, NotesKey, NotesRequest};
@@ -128,7 +128,7 @@ impl Voter {
     /// failed.
     #[must_use]
     pub fn known(&self, scope: &Scope) -> Option<KnownVoter> {
-        lock(&self.link.shared().known).known(scope)
+        self.link.shared().known.lock().known(scope)
     }
 
     /// The shortest round-trip time on the open connection. Unlike the latest round trip, the minimum does
@@ -141,13 +141,13 @@ impl Voter {
     /// Whether the last request to this voter has failed.
     #[must_use]
     pub fn is_silent(&self) -> bool {
-        lock(&self.link.shared().known).failure.is_some()
+        self.link.shared().known.lock().failure.is_some()
     }
 
     /// Why the last request to this voter has failed, if it has.
     #[must_use]
     pub fn failure(&self) -> Option<VoterError> {
-        lock(&self.link.shared().known).failure.clone()
+        self.link.shared().known.lock().failure.clone()
     }
 
     /// Returns the voter's clock from another election's poll in this `interval`, so that the caller can skip
@@ -155,7 +155,7 @@ impl Voter {
     /// been lost since.
     #[must_use]
     pub fn share_poll(&self, scope: &Scope, instance: Instance, interval: Duration) -> Option<ClockReading> {
-        lock(&self.link.shared().known).share_poll(scope, instance, interval)
+        self.link.shared().known.lock().share_poll(scope, instance, interval)
     }
 
     /// Problems that this election has with the voter although requests are answered.
@@ -163,7 +163,7 @@ impl Voter {
     pub fn warnings(&self, scope: &Scope) -> Warnings {
         let shared = self.link.shared();
         let subscription = shared.subscriptions.failure(scope.keys.notification()).map(Box::new);
-        let checks_fail_until = *lock(&shared.checks_fail_until);
+        let checks_fail_until = *shared.checks_fail_until.lock();
         Warnings {
             are_address_checks_failing: checks_fail_until
                 .is_some_and(|until| clock::now().at.is_before(until)),
@@ -241,7 +241,7 @@ impl Voter {
             }
         };
 
-        lock(&self.link.shared().known).failed(&error, began);
+        self.link.shared().known.lock().failed(&error, began);
     }
 
     /// Whether a connection is open, and is not suspected to be dead.
@@ -272,7 +272,7 @@ impl Voter {
     ) -> oneshot::Receiver<()> {
         let (release, acknowledgement) =
             PendingRelease::new(Arc::clone(&self.link.key_prefix), scope, ballot, timeout, ttl);
-        lock(&self.release_retries).add(release, self);
+        self.release_retries.lock().add(release, self);
         acknowledgement
     }
 

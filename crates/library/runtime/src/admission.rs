@@ -31,11 +31,12 @@ mod window;
 use std::hash::BuildHasher;
 use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::task::{Context, Poll};
 
 use quorate_host::clock;
 use quorate_host::random::KeyedHasher;
+use quorate_host::sync::Mutex;
 use tokio::sync::oneshot;
 
 pub(crate) use self::dispatcher::{Dispatcher, RenewalTicket};
@@ -117,7 +118,7 @@ impl Admission {
     /// How far the process is behind at present.
     #[must_use]
     pub fn load(&self) -> Load {
-        let queue = self.dispatchers().current_queue();
+        let queue = self.0.dispatchers.lock().current_queue();
         self.policy().load(queue)
     }
 
@@ -169,7 +170,7 @@ impl Admission {
 
     /// The dispatcher of renewals for the current tokio runtime.
     pub(crate) fn dispatcher(&self) -> io::Result<Arc<Dispatcher>> {
-        self.dispatchers().find_or_start(self)
+        self.0.dispatchers.lock().find_or_start(self)
     }
 
     fn enqueue(&self, waiter_guard: WaiterGuard, kind: WaiterKind) -> QueuedPermit {
@@ -193,12 +194,8 @@ impl Admission {
         Permit { admission: self.clone(), period, sample: None }
     }
 
-    fn dispatchers(&self) -> MutexGuard<'_, Dispatchers> {
-        self.0.dispatchers.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn policy(&self) -> MutexGuard<'_, Policy> {
-        self.0.policy.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.policy.lock()
     }
 }
 

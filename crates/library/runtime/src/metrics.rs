@@ -19,11 +19,12 @@ mod voters;
 mod work;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use prometheus::proto::{LabelPair, Metric, MetricFamily, MetricType};
 use prometheus::{Registry, TextEncoder};
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 
 use self::elections::Leaderless;
 use self::families::Families;
@@ -119,7 +120,7 @@ impl Metrics {
     }
 
     fn gather(&self, elections: &[ElectionHandle]) -> Result<Vec<MetricFamily>, prometheus::Error> {
-        let mut last_scrape = self.last_scrape.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last_scrape = self.last_scrape.lock();
         let now = clock::now();
         // One election is enough, because all elections share the voters.
         if let Some(handle) = elections.first().or(self.idle_poll_handle.as_ref()) {

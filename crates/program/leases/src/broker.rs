@@ -6,11 +6,12 @@
 //! behind.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use quorate_api::hosting::{self, Host, LeadershipView};
 use quorate_api::{Error, Leadership};
+use quorate_host::sync::Mutex;
 use quorate_host::{clock, task};
 use quorate_proto::lease::{Lease, Promise, StopReason};
 use quorate_proto::{EndReason, Moment, Mutation};
@@ -438,7 +439,7 @@ impl Shared {
     }
 
     fn table(&self) -> MutexGuard<'_, HeldLeaseTable> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+        self.table.lock()
     }
 }
 

@@ -3,11 +3,12 @@
 //! leaves.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, MutexGuard, Weak};
 use std::time::Duration;
 
 use quorate_api::hosting::Host;
 use quorate_api::{Election, Error, Leadership};
+use quorate_host::sync::Mutex;
 use quorate_host::{clock, task};
 use quorate_runtime::metrics::LeaseFailure;
 use quorate_steering::{Directory, ElectionEntry};
@@ -126,7 +127,7 @@ impl Campaigns {
     }
 
     fn candidate_mutex(&self, name: &str) -> Arc<CandidateMutex> {
-        let mut candidates = locked(&self.candidates);
+        let mut candidates = self.candidates.lock();
         candidates.retain(|_, candidate_mutex| candidate_mutex.strong_count() > 0);
         let candidate_mutex = candidates.get(name).and_then(Weak::upgrade).unwrap_or_default();
         candidates.insert(name.to_owned(), Arc::downgrade(&candidate_mutex));
@@ -156,8 +157,4 @@ async fn with_optional_timeout<T>(limit: Option<Duration>, future: impl Future<O
         Some(limit) => timeout(limit, future).await.ok(),
         None => Some(future.await),
     }
-}
-
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -6,8 +6,9 @@
 //! [`MAX_USED_IDS`] ids.
 
 use std::collections::{HashMap, HashSet, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::MutexGuard;
 
+use quorate_host::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use super::held::LeaseId;
@@ -56,7 +57,7 @@ impl ClientChosenIds {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -3,11 +3,12 @@
 //! Promise: every decision reads the clock under the lock of the lease. So no response promises anything
 //! after the lease may be released, whichever thread hangs.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_api::Leadership;
 use quorate_api::hosting::{self, LeadershipView};
+use quorate_host::sync::Mutex;
 use quorate_host::{clock, random};
 use quorate_proto::lease::{Deadlines, Lease, Promise, StopReason};
 use quorate_proto::{Moment, Term};
@@ -99,7 +100,7 @@ impl HeldLease {
     /// Like [`Self::promise`], but first waits for an update of the lease, a newer `keep` request, or
     /// `timeout` (at most half the TTL).
     pub(super) async fn keep(&self, received_at: Moment, timeout: Duration) -> Option<Promise> {
-        *self.last_keep.lock().unwrap_or_else(PoisonError::into_inner) = received_at;
+        *self.last_keep.lock() = received_at;
         let mut own = 0;
         self.keep_sequence.send_modify(|latest| {
             *latest += 1;
@@ -122,7 +123,7 @@ impl HeldLease {
 
     /// The client's last sign of life.
     pub(super) fn last_keep(&self) -> Moment {
-        *self.last_keep.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.last_keep.lock()
     }
 
     pub(super) fn delete(&self) {
@@ -201,7 +202,7 @@ impl HeldLease {
     /// Brings the lease up to date, and calls `operation` with the lease, the time, and the leadership's term
     /// and deadlines.
     fn with_updated_lease<T>(&self, operation: impl FnOnce(&mut Lease, Moment, Option<Deadlines>) -> T) -> T {
-        let mut lease = self.lease.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut lease = self.lease.lock();
         let claim = self.view.deadlines();
         let now = clock::now().at;
         if let Some(reason) = self.view.ending() {

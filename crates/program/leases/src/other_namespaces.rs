@@ -4,10 +4,10 @@
 //! program in `staging` can keep the production copy waiting, which then looks like any standby.
 
 use std::collections::HashSet;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use quorate_api::LockBuilder;
+use quorate_host::sync::Mutex;
 use quorate_runtime::{CandidateInfo, Leader};
 use tokio::time::sleep;
 
@@ -59,7 +59,7 @@ impl NamespaceConflictMonitor {
             let Some(other) = holder.namespace.as_deref().filter(|other| *other != self.own_namespace) else {
                 continue;
             };
-            let mut warned_conflicts = self.warned_conflicts.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut warned_conflicts = self.warned_conflicts.lock();
             if warned_conflicts.len() < MAX_WARNINGS
                 && warned_conflicts.insert((name.to_owned(), other.to_owned()))
             {

@@ -4,10 +4,11 @@
 //! cannot read.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_inject::ImageConfig;
 use quorate_proto::Moment;
 
@@ -80,7 +81,7 @@ impl CachedRegistries {
             .map(|source| credentials.digest(source))
             .collect();
         let key = (image.clone(), logins);
-        let slot = self.slots.lock().unwrap_or_else(PoisonError::into_inner).slot(key);
+        let slot = self.slots.lock().slot(key);
         let mut entry = slot.lock().await;
 
         // Callers that have waited for a request also share its failure. Otherwise they would each wait for a

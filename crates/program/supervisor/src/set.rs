@@ -13,12 +13,13 @@ mod relayed;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::process::Command;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_proto::Moment;
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
@@ -129,7 +130,7 @@ impl SharedState {
     }
 
     fn has_exclusive_quota(&self) -> bool {
-        self.quota_scan.lock().unwrap_or_else(PoisonError::into_inner).is_quota_exclusive()
+        self.quota_scan.lock().is_quota_exclusive()
     }
 
     /// Forwards a signal to every command. If none runs, the signal may end this process.
@@ -143,8 +144,7 @@ impl SharedState {
             tracing::info!(signal = signal.as_str(), "shutting down");
             self.shutdown.cancel();
         } else if !guardians.is_empty() && may_stop_command(signal) {
-            *self.signalled_guardians.lock().unwrap_or_else(PoisonError::into_inner) =
-                Some((clock::now().at, guardians));
+            *self.signalled_guardians.lock() = Some((clock::now().at, guardians));
         }
     }
 
@@ -152,12 +152,10 @@ impl SharedState {
     /// reload, and applies to this process, too.
     fn all_exited_after_signal(&self) -> bool {
         let guardians = self.guardians.borrow();
-        self.signalled_guardians.lock().unwrap_or_else(PoisonError::into_inner).as_ref().is_some_and(
-            |(at, signalled_guardians)| {
-                clock::now().at.observer_elapsed(*at) < self.plan.command.task.drain_timeout
-                    && !signalled_guardians.iter().any(|guardian| guardians.contains_key(guardian))
-            },
-        )
+        self.signalled_guardians.lock().as_ref().is_some_and(|(at, signalled_guardians)| {
+            clock::now().at.observer_elapsed(*at) < self.plan.command.task.drain_timeout
+                && !signalled_guardians.iter().any(|guardian| guardians.contains_key(guardian))
+        })
     }
 
     /// Shuts `exec` down because of this election's command, unless a shutdown has already begun.

@@ -6,7 +6,7 @@
 //! timer that is late only delays the release. A heartbeat and a check of the limit both read the clocks under
 //! one mutex, so a limit that anybody has seen pass is never renewed.
 
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use quorate_host::{clock, task};
@@ -108,7 +108,7 @@ impl Leadership {
 
 impl SharedElection {
     fn lock_limit(&self) -> MutexGuard<'_, Option<HoldLimit>> {
-        self.limit.lock().unwrap_or_else(PoisonError::into_inner)
+        self.limit.lock()
     }
 
     /// Returns the limit of `term`, if the term has one and the program has its leadership. Tells the work to

@@ -5,10 +5,11 @@
 
 use std::collections::HashMap;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::thread::{self, ThreadId};
 use std::time::Duration;
 
+use quorate_host::sync::Mutex;
 use quorate_proto::Term;
 use tokio::task;
 use tracing::warn;
@@ -56,7 +57,7 @@ impl HeldLocks {
     }
 
     fn entries(&self) -> MutexGuard<'_, Entries> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -5,11 +5,12 @@
 
 use std::collections::HashMap;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, MutexGuard, Weak};
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_proto::{Moment, Timing};
 
 use super::slots::remaining_wait;
@@ -105,7 +106,7 @@ impl LocalQueues {
     }
 
     fn all(&self) -> MutexGuard<'_, HashMap<LocalQueueKey, LocalQueue>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

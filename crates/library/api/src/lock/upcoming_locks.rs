@@ -7,11 +7,12 @@
 
 use std::collections::HashSet;
 use std::convert::Infallible;
+use std::sync::MutexGuard;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::{join, join_all};
 use futures_util::stream::FuturesUnordered;
+use quorate_host::sync::Mutex;
 use quorate_proto::{Timing, VoterIndex};
 use quorate_runtime::{ScopedVoter, TRY_LOCK_ROUND_TRIPS, until_quorum};
 
@@ -47,7 +48,7 @@ impl WatchedLockNames {
     }
 
     fn entries(&self) -> MutexGuard<'_, HashSet<(String, String)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::task::Waker;
 
 use tokio::runtime::{self, Handle};
@@ -11,6 +11,7 @@ use tokio::task::AbortHandle;
 
 use super::timer::Timer;
 use crate::process_local::ProcessLocal;
+use crate::sync::Mutex;
 use crate::{clock, task};
 
 /// When a deadline timer fires, in nanoseconds of the boot clock, and its unique number.
@@ -46,7 +47,7 @@ impl TimerQueue {
     /// The queue of the current runtime, or a new one with `new_timer`. A timer works only as long as the
     /// runtime that it was made on.
     pub(super) fn for_current_runtime(new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
-        QUEUES_BY_RUNTIME.with(|all| Self::find_or_start(&mut lock(all), new_timer))
+        QUEUES_BY_RUNTIME.with(|all| Self::find_or_start(&mut all.lock(), new_timer))
     }
 
     fn find_or_start(
@@ -72,7 +73,7 @@ impl TimerQueue {
     /// Adds a deadline that wakes `waker` at this time of the boot clock. Fails if the kernel refuses the
     /// system timer.
     pub(super) fn add(&self, boot_ns: u64, waker: Waker) -> io::Result<TimerKey> {
-        let mut waiting = lock(&self.shared.waiting);
+        let mut waiting = self.shared.waiting.lock();
         waiting.last_timer_id += 1;
         let timer_key = (boot_ns, waiting.last_timer_id);
         waiting.wakers.insert(timer_key, waker);
@@ -81,12 +82,12 @@ impl TimerQueue {
     }
 
     pub(super) fn remove(&self, timer_key: TimerKey) {
-        lock(&self.shared.waiting).wakers.remove(&timer_key);
+        self.shared.waiting.lock().wakers.remove(&timer_key);
     }
 
     pub(super) fn has_fired(&self, timer_key: TimerKey) -> bool {
         timer_key.0 <= self.shared.fired_until.load(Ordering::Acquire)
-            && !lock(&self.shared.waiting).wakers.contains_key(&timer_key)
+            && !self.shared.waiting.lock().wakers.contains_key(&timer_key)
     }
 }
 
@@ -109,7 +110,7 @@ impl TimerState {
     }
 
     fn take_due(&self) -> Vec<Waker> {
-        let mut waiting = lock(&self.waiting);
+        let mut waiting = self.waiting.lock();
         let now = clock::now().at.boot_ns();
         let mut due = Vec::new();
         while let Some(first) = waiting.wakers.first_entry().filter(|first| first.key().0 <= now) {
@@ -128,10 +129,4 @@ async fn wake_when_due(shared: Arc<TimerState>) {
     while shared.timer.expired().await.is_ok() {
         shared.take_due().into_iter().for_each(Waker::wake);
     }
-}
-
-/// Ignores poisoning: a panic leaves these values consistent, because they are replaced, never edited in
-/// steps.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,15 +1,15 @@
 //! Keeps the state with which [`quorate_proto::moved_address`] decides whether a connection's address has moved.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_proto::moved_address::AddressState;
 use quorate_proto::{Moment, VoterResponse};
 use tokio::sync::Notify;
 
 use super::VoterConnection;
-use crate::lock;
 use crate::scope::Scope;
 
 /// What is known about the address since a connection was opened. Each key prefix has its own data on a
@@ -42,7 +42,7 @@ impl AddressStates {
     }
 
     pub(crate) fn update<T>(&self, scope: &Scope, update: impl FnOnce(&mut PrefixState) -> T) -> T {
-        let mut by_prefix = lock(&self.by_prefix);
+        let mut by_prefix = self.by_prefix.lock();
         // The entry API would allocate a key for each request.
         if let Some(state) = by_prefix.get_mut(scope.prefix()) {
             return update(state);

@@ -20,11 +20,12 @@ mod queue;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
 use std::slice;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, MutexGuard};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use quorate_host::sync::Mutex;
 use quorate_host::{clock, task};
 use quorate_proto::{Moment, Operation};
 use tokio::runtime::Handle;
@@ -35,7 +36,6 @@ use self::queue::{Caller, Queue, QueuedRequest};
 use super::lanes::{Lane, PerLane};
 use super::{MAX_REPEATS, VoterConnection, timeout};
 use crate::error::{VoterError, VoterErrorKind};
-use crate::lock;
 use crate::wire::ScopedRequest;
 
 /// A command counts as slow if it takes longer than a round trip plus its timeout divided by this number.
@@ -64,7 +64,7 @@ struct QueueHandle {
 
 impl QueueHandle {
     fn lock(&self) -> MutexGuard<'_, Queue> {
-        lock(self.connection.batches.0.get(self.lane))
+        self.connection.batches.0.get(self.lane).lock()
     }
 
     /// Queues a refused request again. A released grant gets the response that the server would give.
@@ -153,9 +153,9 @@ impl Batches {
         timeout: Duration,
     ) -> impl Fn() -> Option<Duration> {
         let queue = self.0.get(Lane::of(timeout));
-        let delay_before = lock(queue).local_send_delay(began);
+        let delay_before = queue.lock().local_send_delay(began);
         move || {
-            let queue = lock(queue);
+            let queue = queue.lock();
             let now = clock::now().at;
             let delay = queue.local_send_delay(now).saturating_sub(delay_before);
             let owed = (timeout + delay).saturating_sub(now.leader_elapsed(began)).min(delay);

@@ -4,14 +4,12 @@
 //! Any response clears the suspicion, even a late response. This module only keeps the times.
 
 use std::pin::pin;
-use std::sync::Mutex;
 use std::time::Duration;
 
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_proto::Moment;
 use tokio::sync::Notify;
-
-use crate::lock;
 
 /// After how many round trips of silence a connection may be dead. On a live connection, a timeout that is
 /// too short expires within one round trip, and the `PING` that follows takes a second round trip. The third
@@ -42,7 +40,7 @@ impl Liveness {
     /// Records the response to a command that was sent at `sent`.
     pub(crate) fn record_response(&self, sent: Moment) {
         let now = clock::now().at;
-        let mut times = lock(&self.times);
+        let mut times = self.times.lock();
         let took = now.leader_elapsed(sent);
         times.responded = now;
         times.last_round_trip = took;
@@ -56,7 +54,7 @@ impl Liveness {
     /// Records the timeout of a request that was sent at `sent`. Returns whether the caller must start
     /// [`Self::probe`].
     pub(crate) fn record_timeout(&self, sent: Moment) -> bool {
-        let mut times = lock(&self.times);
+        let mut times = self.times.lock();
         // If other requests were answered meanwhile, the server is only slow.
         if sent.is_before(times.responded) {
             return false;
@@ -74,7 +72,7 @@ impl Liveness {
                 return;
             }
             if is_measured {
-                let mut times = lock(&self.times);
+                let mut times = self.times.lock();
                 (times.round_trip, times.is_probing) = (None, false);
             }
             self.record_response(sent);
@@ -83,16 +81,16 @@ impl Liveness {
 
     /// The shortest known round-trip time, or zero before the first response.
     pub(crate) fn round_trip(&self) -> Duration {
-        lock(&self.times).round_trip.unwrap_or_default()
+        self.times.lock().round_trip.unwrap_or_default()
     }
 
     pub(crate) fn last_round_trip(&self) -> Duration {
-        lock(&self.times).last_round_trip
+        self.times.lock().last_round_trip
     }
 
     /// For how long the connection has been silent, if it may be dead.
     pub(crate) fn suspected_dead_for(&self) -> Option<Duration> {
-        let times = lock(&self.times);
+        let times = self.times.lock();
         let since = times.silent_since?;
         let silence = clock::now().at.leader_elapsed(since);
         (silence >= times.round_trip.unwrap_or_default() * SILENT_ROUND_TRIPS).then_some(silence)
@@ -100,7 +98,7 @@ impl Liveness {
 
     /// Whether the connection is silent, or was so after this time.
     pub(crate) fn was_silent_since(&self, at: Moment) -> bool {
-        let times = lock(&self.times);
+        let times = self.times.lock();
         times.silent_since.is_some() || at.is_before(times.recovered)
     }
 

@@ -1,14 +1,14 @@
 //! Opens a connection with the right password, and sends the password again when its file changes.
 
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use quorate_host::sync::Mutex;
 use quorate_host::task;
 
 use super::{Login, VoterConnection};
 use crate::error::{VoterError, VoterErrorKind};
-use crate::lock;
 use crate::settings::secret::Secret;
 use crate::settings::{Address, PasswordSource, Passwords, VoterSettings, read_secret};
 use crate::transport::{self, ConnectTimeouts, Dialer};
@@ -37,7 +37,7 @@ impl Authenticator {
 
     /// Why the configured password could not be read for the last connection.
     pub(crate) fn password_error(&self) -> Option<VoterError> {
-        lock(&self.unreadable).clone()
+        self.unreadable.lock().clone()
     }
 
     /// Connects and logs in, with the previous password as a fallback. Returns the connection and the
@@ -51,10 +51,10 @@ impl Authenticator {
         on_push: &PushHandler,
     ) -> Result<(VoterConnection, Option<Secret>), VoterError> {
         let credentials = &settings.credentials;
-        let last = lock(&self.password).clone();
+        let last = self.password.lock().clone();
         let Passwords { current, previous, unreadable } = credentials.passwords(last).await?;
-        lock(&self.password).clone_from(&current);
-        *lock(&self.unreadable) = unreadable;
+        self.password.lock().clone_from(&current);
+        *self.unreadable.lock() = unreadable;
 
         let mut passwords = current.into_iter().chain(previous);
         let mut password = passwords.next();
@@ -126,7 +126,7 @@ impl PasswordFileWatcher {
             else {
                 continue;
             };
-            *lock(&self.last_read) = Some(password.clone());
+            *self.last_read.lock() = Some(password.clone());
             let Some(connection) = connection.upgrade() else { return };
 
             let voter = &self.voter;

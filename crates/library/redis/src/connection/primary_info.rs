@@ -1,11 +1,10 @@
 //! What a connection must know about a server that Sentinels or cluster nodes have named as the primary.
 
 use std::borrow::Cow;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use quorate_host::sync::Mutex;
 use quorate_proto::{Primary, TrustServers};
-
-use crate::lock;
 
 /// What the Sentinels or cluster nodes reported about a connection's server when the connection was opened.
 #[derive(Clone, Default)]
@@ -39,7 +38,7 @@ impl PrimaryInfo {
     pub(crate) fn argument(&self, trust: TrustServers) -> Cow<'static, str> {
         match &self.primary {
             Some(primary) if trust == TrustServers::Data => {
-                let run_id = lock(&self.run_id);
+                let run_id = self.run_id.lock();
                 format!("{} {} {}", self.epoch, primary.server, run_id.as_deref().unwrap_or("-")).into()
             }
             _ if self.epoch == 0 => "0".into(),

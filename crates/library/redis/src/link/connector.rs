@@ -1,10 +1,11 @@
 //! Opens a connection to each kind of server: a standalone server, a Sentinel or cluster node, or the primary
 //! that Sentinels or nodes report.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use quorate_host::sync::Mutex;
 use quorate_proto::Moment;
 
 use super::group::{MemberInfo, PrimaryLocator, ask_node, own_id};
@@ -13,7 +14,6 @@ use crate::connection::commands::members::cluster_nodes;
 use crate::connection::login::{Authenticator, PushHandler};
 use crate::connection::primary_info::PrimaryInfo;
 use crate::error::{Cause, VoterError, VoterErrorKind};
-use crate::lock;
 use crate::settings::secret::Secret;
 use crate::settings::{Address, Group, VoterSettings};
 use crate::transport::{ConnectTimeouts, Dialer, first_success};
@@ -307,7 +307,7 @@ impl Connector {
         };
         let named = members.find(timeout).await?;
         if named.witness_report.primary == *primary {
-            lock(&connection.primary_info.run_id).clone_from(&named.run_id);
+            connection.primary_info.run_id.lock().clone_from(&named.run_id);
             return Ok(());
         }
         connection.set_broken();

@@ -10,12 +10,13 @@ mod discovered;
 mod member;
 mod query;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
+use quorate_host::sync::Mutex;
 use quorate_host::task;
 use quorate_proto::{Mutation, Witnesses};
 use tokio::sync::watch;
@@ -27,7 +28,6 @@ use self::query::WitnessQuery;
 use super::Link;
 use super::connector::{ServerKind, not_a_cluster_node_error};
 use crate::error::{Cause, VoterError, VoterErrorKind};
-use crate::lock;
 use crate::settings::{Address, Credentials, Endpoint, Group, Listed, VoterSettings};
 
 /// How long a query to the Sentinels or cluster nodes waits for the previous query's result. If they are
@@ -167,7 +167,7 @@ impl PrimaryLocator {
     /// Why the Sentinels that the URL does not name cannot be queried. While this is `Some`, a single
     /// Sentinel determines the primary.
     pub(crate) fn sentinel_discovery_error(&self) -> Option<VoterError> {
-        if let WitnessSource::Discovered(discovered) = &*lock(&self.source) {
+        if let WitnessSource::Discovered(discovered) = &*self.source.lock() {
             discovered.hidden.clone()
         } else {
             None
@@ -178,7 +178,7 @@ impl PrimaryLocator {
     /// sent after their calls began.
     async fn query(self: &Arc<Self>, timeout: Duration) -> PrimaryResult {
         let mut verdict = {
-            let mut next = lock(&self.next);
+            let mut next = self.next.lock();
             // Discard a query whose sender is gone: its task was dropped with its tokio runtime, and will
             // never deliver a result.
             next.take_if(|(verdict, _)| verdict.has_changed().is_err());
@@ -199,7 +199,7 @@ impl PrimaryLocator {
     async fn query_all(self: Arc<Self>, verdict: watch::Sender<Option<PrimaryResult>>) {
         tokio::task::yield_now().await;
         let mut query_lock = tokio::time::timeout(MAX_QUEUE_TIME, self.query_lock.lock()).await.ok();
-        let Some((_, timeout)) = lock(&self.next).take() else { return };
+        let Some((_, timeout)) = self.next.lock().take() else { return };
         // The query times out before the waiting requests do, so that their error can say which Sentinels or
         // nodes have failed.
         let mut query = WitnessQuery::send(&self, timeout * 4 / 5);
@@ -232,7 +232,7 @@ impl PrimaryLocator {
 
     /// Forgets the nodes of the cluster from which the voter's address has moved.
     pub(crate) fn forget_nodes(&self) {
-        *lock(&self.last) = None;
+        *self.last.lock() = None;
     }
 
     /// Finds the primary of a cluster whose URL names fewer than three nodes. The response with the highest
@@ -242,7 +242,7 @@ impl PrimaryLocator {
         for open in self.configured.iter().filter_map(|member| member.root.connected()) {
             open.set_broken();
         }
-        let last = lock(&self.last).clone();
+        let last = self.last.lock().clone();
         let others = last.iter().flat_map(|last| &last.nodes).take(MAX_OTHER_NODES);
         let others = others.map(|address| self.member(address.clone()));
         let limit = timeout * 4 / 5;
@@ -274,7 +274,7 @@ impl PrimaryLocator {
         let named = self
             .newest_response_from_same_cluster(&responses, last.as_deref())
             .ok_or_else(|| self.failure(&responses))?;
-        Ok(Arc::clone(lock(&self.last).insert(Arc::new(named.clone()))))
+        Ok(Arc::clone(self.last.lock().insert(Arc::new(named.clone()))))
     }
 
     /// Picks the newest response from this cluster. A remembered address may now belong to another cluster.
@@ -340,7 +340,7 @@ impl PrimaryLocator {
             return (*first).clone().and(&format!("at all {members}"));
         }
 
-        let highest = lock(&self.source).witnesses().highest_epoch();
+        let highest = self.source.lock().witnesses().highest_epoch();
         let reported = responses.iter().map(|(member, response)| match response {
             Ok(MemberInfo { witness_report, address, .. }) if witness_report.primary.epoch < highest => {
                 format!(
@@ -384,7 +384,7 @@ impl PrimaryLocator {
             let named = newest_member_info(&responses).cloned();
             (responses, named)
         };
-        let witnesses = lock(&self.source).witnesses().count();
+        let witnesses = self.source.lock().witnesses().count();
         GroupSurvey {
             group: self.group.clone(),
             verdict: named.ok_or_else(|| self.failure(&responses)),

@@ -18,10 +18,11 @@
 use std::collections::HashMap;
 use std::slice;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::future::{join, join_all};
+use quorate_host::sync::Mutex;
 use quorate_host::{clock, task};
 use quorate_proto::{Instance, Moment};
 use tokio::runtime::{self, Handle};
@@ -37,7 +38,6 @@ use crate::connection::VoterConnection;
 use crate::connection::lanes::{Lane, PerLane};
 use crate::connection::login::PushHandler;
 use crate::error::{VoterError, VoterErrorKind};
-use crate::lock;
 use crate::settings::Group;
 use crate::transport::ConnectTimeouts;
 
@@ -169,7 +169,7 @@ impl ConnectedVoter {
 
     /// The state of the connection that serves `prefix` in a cluster. Creates that state on first use.
     pub(crate) fn for_cluster_prefix(self: &Arc<Self>, prefix: &Arc<str>) -> Arc<Self> {
-        let mut cluster_connections_by_prefix = lock(&self.cluster_connections_by_prefix);
+        let mut cluster_connections_by_prefix = self.cluster_connections_by_prefix.lock();
         if let Some(known) = cluster_connections_by_prefix.get(prefix) {
             return Arc::clone(known);
         }
@@ -195,7 +195,7 @@ impl ConnectedVoter {
 
     /// How many connection attempts are running. Each attempt holds an `Arc` of this state.
     pub(crate) fn attempts(&self) -> usize {
-        let state = lock(&self.state);
+        let state = self.state.lock();
         let attempts = state.lanes.iter().filter_map(|lane| lane.attempt.as_ref());
         attempts.filter(|attempt| attempt.has_changed().is_ok()).count()
     }
@@ -209,7 +209,7 @@ impl ConnectedVoter {
     /// The open connection, or the result of an attempt to open one.
     pub(crate) async fn connection(self: &Arc<Self>, timeout: Duration) -> ConnectResult {
         let (suspect, attempt, mut openings) = {
-            let mut state = lock(&self.state);
+            let mut state = self.state.lock();
             match state.connected() {
                 Some(connection) if connection.liveness.suspected_dead_for().is_none() => {
                     return Ok(connection);
@@ -253,7 +253,7 @@ impl ConnectedVoter {
         error: &VoterError,
         timeout: Duration,
     ) {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let last = state.lanes.get(Lane::of(timeout)).last_attempt_ended_at.latest(*state.opened.borrow());
         let is_due = clock::now().at.leader_elapsed(last) >= reconnect_delay_after(error);
         // A broken connection needs no attempt here, because the next request reconnects.
@@ -312,7 +312,7 @@ impl ConnectedVoter {
 
     async fn wait_until_abandoned(&self) {
         loop {
-            let left = lock(&self.state).abandon_attempts_at.observer_elapsed(clock::now().at);
+            let left = self.state.lock().abandon_attempts_at.observer_elapsed(clock::now().at);
             if left.is_zero() {
                 return;
             }
@@ -329,7 +329,7 @@ impl ConnectedVoter {
         outcome_sender: watch::Sender<Option<ConnectResult>>,
     ) {
         let (new, _replaced) = {
-            let mut state = lock(&self.state);
+            let mut state = self.state.lock();
             let now = clock::now().at;
             let own = state.lanes.get_mut(lane);
             let is_own = |attempt: &mut Attempt| attempt.same_channel(&outcome_sender.subscribe());
@@ -362,7 +362,7 @@ impl ConnectedVoter {
 
     /// Replaces `old` by a connection to another server. Returns `false` if `old` is no longer in use.
     pub(crate) fn switch(self: &Arc<Self>, old: &Arc<VoterConnection>, new: Arc<VoterConnection>) -> bool {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         if !state.is_current(old) || old.is_broken() {
             return false;
         }
@@ -390,7 +390,7 @@ impl ConnectedVoter {
     }
 
     pub(crate) fn connected(&self) -> Option<Arc<VoterConnection>> {
-        lock(&self.state).connected()
+        self.state.lock().connected()
     }
 
     /// The open connection, unless it may be dead.
@@ -400,7 +400,7 @@ impl ConnectedVoter {
 
     /// Whether `connection` is the current connection, even if it is broken.
     pub(crate) fn is_current(&self, connection: &Arc<VoterConnection>) -> bool {
-        lock(&self.state).is_current(connection)
+        self.state.lock().is_current(connection)
     }
 
     /// Returns the handler that passes published messages to tickets and listeners. The handler holds a weak

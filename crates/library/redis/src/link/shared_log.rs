@@ -1,9 +1,9 @@
 //! Logs a message about a voter once per process, however many elections notice the same problem.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use quorate_host::sync::Mutex;
 use quorate_proto::Moment;
 
 /// The identity of a log message: a topic and a text. An empty text means that the problem is resolved.
@@ -17,7 +17,7 @@ impl SharedLog {
     /// Whether this election should log the message. Returns `false` if another election logged it within
     /// `interval`, unless the topic has switched between failure and recovery since.
     pub fn is_first(&self, election: &str, message: Message, now: Moment, interval: Duration) -> bool {
-        let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut logged = self.0.lock();
         let by_another = logged
             .get(&message)
             .is_some_and(|(by, at)| by != election && now.observer_elapsed(*at) < interval);
@@ -32,7 +32,7 @@ impl SharedLog {
     /// Whether the message has not been logged within `interval`. Locks use this method, because each lock is
     /// too short-lived to limit its own log rate.
     pub fn is_new(&self, message: Message, now: Moment, interval: Duration) -> bool {
-        let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut logged = self.0.lock();
         let is_new = logged.get(&message).is_none_or(|(_, at)| now.observer_elapsed(*at) >= interval);
         if is_new {
             logged.insert(message, (String::new(), now));

@@ -5,14 +5,14 @@
 //! do not affect its replacement. Channels whose listeners come or go at the same time share their commands.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use quorate_host::sync::Mutex;
 use quorate_proto::ReleasedRecord;
 use tokio::runtime;
 use tokio::sync::{mpsc, watch};
 
 use crate::error::VoterError;
-use crate::lock;
 use crate::scope::Scope;
 use crate::scope::change_notification::{self, CrashedLeader};
 
@@ -78,7 +78,7 @@ impl Subscriptions {
 
     pub(crate) fn add_listener(&self, scope: &Scope, listener: mpsc::Sender<Box<Notification>>) {
         let notification = Notification::unknown(scope);
-        let mut listeners = lock(&self.listeners);
+        let mut listeners = self.listeners.lock();
         let of_channel = listeners.entry(scope.keys.notification().to_owned()).or_default();
         of_channel.reserve_exact(1);
         of_channel.retain(|(_, listener)| !listener.is_closed());
@@ -87,24 +87,24 @@ impl Subscriptions {
 
     /// Removes a listener. Returns whether the channel has lost its last listener.
     pub(crate) fn remove_listener(&self, channel: &str, listener: &mpsc::Sender<Box<Notification>>) -> bool {
-        let mut listeners = lock(&self.listeners);
+        let mut listeners = self.listeners.lock();
         let Some(of_channel) = listeners.get_mut(channel) else { return false };
         of_channel.retain(|(_, other)| !other.same_channel(listener) && !other.is_closed());
         if !of_channel.is_empty() {
             return false;
         }
         listeners.remove(channel);
-        lock(&self.failed).remove(channel);
+        self.failed.lock().remove(channel);
         true
     }
 
     pub(crate) fn has_listener(&self, channel: &str) -> bool {
-        lock(&self.listeners).contains_key(channel)
+        self.listeners.lock().contains_key(channel)
     }
 
     /// The channels that have a listener and match `is_wanted`.
     pub(crate) fn channels(&self, is_wanted: impl Fn(&str) -> bool) -> Vec<String> {
-        lock(&self.listeners).keys().filter(|channel| is_wanted(channel)).cloned().collect()
+        self.listeners.lock().keys().filter(|channel| is_wanted(channel)).cloned().collect()
     }
 
     /// Passes a published message to the listeners of its channel.
@@ -112,7 +112,7 @@ impl Subscriptions {
         let (of_prefix, topic) = change_notification::parse(channel, message).unzip();
         let released: Option<ReleasedRecord> = message.parse().ok();
         let crashed = change_notification::parse_crash(message);
-        let listeners = lock(&self.listeners);
+        let listeners = self.listeners.lock();
         let of_channel = listeners.get(of_prefix.as_deref().unwrap_or(channel));
         for (notification, listener) in of_channel.into_iter().flatten() {
             let notification =
@@ -125,11 +125,11 @@ impl Subscriptions {
 
     /// Why the subscription to `channel` has failed; `None` if it has not failed.
     pub(crate) fn failure(&self, channel: &str) -> Option<VoterError> {
-        lock(&self.failed).get(channel).cloned()
+        self.failed.lock().get(channel).cloned()
     }
 
     pub(crate) fn any_failure(&self) -> Option<VoterError> {
-        lock(&self.failed).values().next().cloned()
+        self.failed.lock().values().next().cloned()
     }
 
     /// Records the result of subscribing to each channel. Returns the channels whose listeners have left
@@ -141,8 +141,8 @@ impl Subscriptions {
         username: &str,
     ) -> Vec<String> {
         let mut abandoned = Vec::new();
-        let listeners = lock(&self.listeners);
-        let mut failed = lock(&self.failed);
+        let listeners = self.listeners.lock();
+        let mut failed = self.failed.lock();
         for (channel, outcome) in channels.iter().zip(outcomes) {
             failed.remove(channel);
             match outcome {
@@ -166,7 +166,7 @@ impl Subscriptions {
         runtime: runtime::Id,
         channel: &str,
     ) -> (watch::Receiver<()>, Option<watch::Sender<()>>) {
-        let mut of_runtimes = lock(&self.changed);
+        let mut of_runtimes = self.changed.lock();
         let changed = of_runtimes.entry(runtime).or_default();
         changed.channels.push(channel.to_owned());
         // If the sender is gone, the task was dropped with its tokio runtime, and must be started again.
@@ -179,6 +179,6 @@ impl Subscriptions {
     }
 
     pub(crate) fn take_changed(&self, runtime: runtime::Id) -> Vec<String> {
-        lock(&self.changed).remove(&runtime).unwrap_or_default().channels
+        self.changed.lock().remove(&runtime).unwrap_or_default().channels
     }
 }

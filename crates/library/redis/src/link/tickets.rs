@@ -1,11 +1,10 @@
 //! Passes the notifications of a voter's lock queues to the tickets that wait for them.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use quorate_host::sync::Mutex;
 use tokio::sync::Notify;
-
-use crate::lock;
 
 /// The notifications that a ticket has reached the first or the second place of its queue.
 #[derive(Default)]
@@ -21,18 +20,18 @@ pub(crate) struct Tickets(Mutex<HashMap<String, Arc<TurnNotifiers>>>);
 impl Tickets {
     pub(crate) fn add(&self, id: String) -> Arc<TurnNotifiers> {
         let notifiers = Arc::default();
-        lock(&self.0).insert(id, Arc::clone(&notifiers));
+        self.0.lock().insert(id, Arc::clone(&notifiers));
         notifiers
     }
 
     pub(crate) fn remove(&self, id: &str) {
-        lock(&self.0).remove(id);
+        self.0.lock().remove(id);
     }
 
     /// Wakes the ticket that a published message names. Ignores all other messages.
     pub(crate) fn notify_turn(&self, message: &str) {
         let second = message.strip_suffix(" second");
-        if let Some(notifiers) = lock(&self.0).get(second.unwrap_or(message)) {
+        if let Some(notifiers) = self.0.lock().get(second.unwrap_or(message)) {
             let notifier = if second.is_some() { &notifiers.second } else { &notifiers.first };
             notifier.notify_one();
         }

@@ -18,7 +18,6 @@ use crate::connection::timeout::{self, TimedOut};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::link::Link;
 use crate::link::shared_connection::ConnectedVoter;
-use crate::lock;
 use crate::scope::Scope;
 use crate::wire::reply::Reply;
 use crate::wire::{self, ParsedResponse, ScopedRequest};
@@ -144,7 +143,7 @@ impl<'a> Call<'a> {
         let early = self.renew_on_suspect_connection(&link.shared());
         let connection = link.connection(self.timeout).await?;
         self.connection = Some((Arc::clone(&connection), clock::now().at));
-        let may_be_unused = !lock(&link.shared().known).has_seen_floor;
+        let may_be_unused = !link.shared().known.lock().has_seen_floor;
         self.is_server_used =
             connection.marker.prepare(&connection, &self.request.operation, may_be_unused).await?;
         let sent = early.filter(|(suspect, _)| Arc::ptr_eq(suspect, &connection)).map(|(_, sent)| sent);
@@ -245,7 +244,7 @@ impl<'a> Call<'a> {
         let ParsedResponse { response, mut details, error } = parsed;
         self.update_connection(shared, error.as_ref());
         let took = received.leader_elapsed(self.started_at);
-        lock(&shared.known).responded(self.scope, &self.request.operation, &response, received, took);
+        shared.known.lock().responded(self.scope, &self.request.operation, &response, received, took);
         if let (Some(details), Some((connection, _))) = (&mut details, &self.connection) {
             connection.address.record_response(self.scope, &response, received);
             connection.version().clone_into(&mut details.server_version);
@@ -257,7 +256,7 @@ impl<'a> Call<'a> {
     fn failed(self, link: &Link, shared: &Arc<ConnectedVoter>, error: VoterError) -> Reply {
         self.update_connection(shared, Some(&error));
         let error = error.for_user(link.settings().username());
-        lock(&shared.known).failed(&error, self.started_at);
+        shared.known.lock().failed(&error, self.started_at);
         // A replica may refuse to run the script at all, so treat that error like the script's own `replica`
         // response.
         let is_replica = matches!(error.kind, VoterErrorKind::ReadOnly | VoterErrorKind::Replica);

@@ -1,11 +1,11 @@
 //! The names of a key prefix's configured voters, and which voters count for a quorum as far as this process
 //! knows.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use quorate_host::sync::Mutex;
 use quorate_proto::{ListStage, ListVersion, VoterIndex, VoterList, VoterSet};
 
-use crate::lock;
 use crate::settings::{Listed, VoterSettings};
 
 /// The names of `voters` and `formerVoters`. All elections of a process share one instance per key prefix, so
@@ -111,7 +111,7 @@ impl VoterLists {
     /// this process.
     #[must_use]
     pub fn list(&self) -> VoterList {
-        *lock(&self.latest)
+        *self.latest.lock()
     }
 
     /// The latest known list of voters with its version, in the text form that voters store.
@@ -121,7 +121,7 @@ impl VoterLists {
     }
 
     pub(crate) fn follow(&self, version: ListVersion) {
-        let mut latest = lock(&self.latest);
+        let mut latest = self.latest.lock();
         if version.number <= latest.version().number {
             return;
         }

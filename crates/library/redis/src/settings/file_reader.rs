@@ -5,10 +5,11 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use quorate_host::files::FileError;
+use quorate_host::sync::Mutex;
 
 /// The timeout for reading a file. Shorter than the default timeout of voters, so that the last known
 /// password can still be used in time.
@@ -43,7 +44,7 @@ pub(crate) async fn read<T: Send + 'static>(
 /// Registers a read of `file`, and returns its guard. Returns `None` if too many reads of the file are
 /// unfinished.
 fn try_register_read(file: &Path) -> Option<Arc<()>> {
-    let mut in_flight = IN_FLIGHT.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut in_flight = IN_FLIGHT.lock();
     in_flight.retain(|_, reads| reads.strong_count() > 0);
     let others = in_flight.get(file).and_then(Weak::upgrade);
     let this = others.unwrap_or_else(|| {
@@ -74,7 +75,7 @@ mod tests {
         for refused in futures_util::future::join_all(tries).await {
             assert!(refused.unwrap_err().ends_with("check whether its file system hangs"));
         }
-        let in_flight = || IN_FLIGHT.lock().unwrap().get(&file).map_or(0, Weak::strong_count);
+        let in_flight = || IN_FLIGHT.lock().get(&file).map_or(0, Weak::strong_count);
         assert_eq!(in_flight(), MAX_CONCURRENT_READS);
         std::fs::remove_file(&file).unwrap();
         while in_flight() > 0 {

@@ -19,7 +19,6 @@ use tokio::sync::oneshot;
 
 use super::Voter;
 use crate::error::VoterError;
-use crate::lock;
 use crate::scope::Scope;
 
 /// The maximum number of pending releases per voter. Beyond it, the oldest release is dropped, because its
@@ -112,7 +111,7 @@ impl PendingRelease {
             return true;
         }
         if is_missed {
-            lock(&voter.release_retries).push(self);
+            voter.release_retries.lock().push(self);
         } else {
             // The receiver is often gone, because only an exiting process waits for the acknowledgement.
             let _ = self.acknowledged.send(());
@@ -125,12 +124,12 @@ async fn retry_releases(voter: Voter, _running: Arc<()>) {
     let mut responds = false;
     loop {
         if !responds {
-            let are_all_expired = lock(&voter.release_retries).are_all_expired();
+            let are_all_expired = voter.release_retries.lock().are_all_expired();
             tokio::time::sleep(if are_all_expired { EXPIRED_RETRY_DELAY } else { RETRY_DELAY }).await;
         }
         let size = if responds { MAX_RETRY_BATCH } else { 1 };
         let is_voter_used = Arc::strong_count(&voter.link.root) > 1 + voter.link.root.attempts();
-        let Some(round) = lock(&voter.release_retries).take_batch(size, is_voter_used) else { return };
+        let Some(round) = voter.release_retries.lock().take_batch(size, is_voter_used) else { return };
         responds = join_all(round.into_iter().map(|release| release.send(&voter))).await.contains(&true);
     }
 }

@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 use std::hash::BuildHasher;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
 use quorate_host::random::KeyedHasher;
+use quorate_host::sync::Mutex;
 
 /// When the last open request ends, the map of counts shrinks, but keeps room for this many lock names.
 const MIN_CAPACITY: usize = 256;
@@ -74,7 +75,7 @@ impl RequestLimiter {
     }
 
     fn counts(&self) -> MutexGuard<'_, Counts> {
-        self.0.counts.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.counts.lock()
     }
 }
 

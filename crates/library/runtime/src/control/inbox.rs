@@ -4,10 +4,11 @@
 //! the rest of the driver, and would all be polled at every wakeup.
 
 use std::future::poll_fn;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
+use quorate_host::sync::Mutex;
 use tokio::task::coop::cooperative;
 
 use super::resigner::Resignation;
@@ -155,7 +156,7 @@ impl Inbox {
     }
 
     fn state(&self) -> MutexGuard<'_, InboxState> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

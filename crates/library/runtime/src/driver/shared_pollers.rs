@@ -7,10 +7,11 @@
 //! does after a wrong clock (ADR 0017). To the protocol, a sleeper is a process that runs late.
 
 use std::future::poll_fn;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Poll, ready};
 use std::time::Duration;
 
+use quorate_host::sync::Mutex;
 use tokio::runtime::{self, Handle};
 use tokio::sync::{AcquireError, OwnedSemaphorePermit, Semaphore};
 
@@ -55,7 +56,7 @@ enum State {
 impl SharedPollers {
     fn duty(&self, interval: Duration) -> Arc<Semaphore> {
         let runtime = Handle::current().id();
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         all.retain(|poller| !poller.duty.is_closed() && Arc::strong_count(&poller.duty) > 1);
         if let Some(poller) = all.iter().find(|one| one.runtime == runtime && one.interval == interval) {
             return Arc::clone(&poller.duty);

@@ -2,8 +2,8 @@
 //! does not depend on this module.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use quorate_host::sync::Mutex;
 use quorate_proto::Term;
 
 use crate::control::CandidateControl;
@@ -34,16 +34,16 @@ struct Generations {
 
 impl HeldNames {
     pub(crate) fn last_use(&self, name: &str) -> Option<LastUse> {
-        self.generations().get(name).cloned()
+        self.0.lock().get(name).cloned()
     }
 
     pub(crate) fn record_held(&self, name: &str, term: Term, holder: CandidateControl) {
-        self.generations().insert(name, LastUse::Held(term, holder));
+        self.0.lock().insert(name, LastUse::Held(term, holder));
     }
 
     /// Does nothing if the process has meanwhile taken the name again.
     pub(crate) fn record_released(&self, name: &str, term: Term, is_heard: bool) {
-        let mut names = self.generations();
+        let mut names = self.0.lock();
         if !matches!(names.get(name), Some(&LastUse::Held(later, _)) if later > term) {
             names.insert(name, if is_heard { LastUse::Contended } else { LastUse::Released(term) });
         }
@@ -51,14 +51,10 @@ impl HeldNames {
 
     /// Records that a request has seen a holder, unless that may be this process.
     pub(crate) fn record_taken(&self, name: &str) {
-        let mut names = self.generations();
+        let mut names = self.0.lock();
         if !matches!(names.get(name), Some(LastUse::Held(..))) {
             names.insert(name, LastUse::Contended);
         }
-    }
-
-    fn generations(&self) -> MutexGuard<'_, Generations> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

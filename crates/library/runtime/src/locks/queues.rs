@@ -5,11 +5,12 @@
 //! every waiter gets the turn, and the waiters race. A turn lasts until the waiter loses an attempt to a rival.
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use quorate_host::sync::Mutex;
 use quorate_host::{clock, random, task};
 use quorate_proto::{Event, Moment, Term};
 use quorate_redis::{QueueOperation, QueuePosition, Ticket, VoterError};
@@ -53,7 +54,7 @@ impl LockQueues {
     /// that has failed recently is used only if no other voter is left.
     fn voters_in_order(&self, voters: &[ScopedVoter]) -> Vec<usize> {
         let now = clock::now().at;
-        let last_failure_by_voter = self.last_failure_by_voter.lock().unwrap_or_else(PoisonError::into_inner);
+        let last_failure_by_voter = self.last_failure_by_voter.lock();
         let has_failed = |index: &usize| {
             last_failure_by_voter[*index].is_some_and(|at| now.observer_elapsed(at) < FAILURE_COOLDOWN)
         };
@@ -68,8 +69,7 @@ impl LockQueues {
     }
 
     fn record_failure(&self, voter: usize) {
-        self.last_failure_by_voter.lock().unwrap_or_else(PoisonError::into_inner)[voter] =
-            Some(clock::now().at);
+        self.last_failure_by_voter.lock()[voter] = Some(clock::now().at);
     }
 }
 

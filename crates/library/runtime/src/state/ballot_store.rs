@@ -5,9 +5,9 @@
 //! deadlines. The [`BallotStore`] has to prove that the process that stored the ballot is dead.
 
 use std::io;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use quorate_host::sync::Mutex;
 use quorate_proto::{Ballot, Term};
 
 /// A leadership, as its leader has stored it. Times are in Unix microseconds.
@@ -70,12 +70,12 @@ pub(crate) struct BallotKeeper(Mutex<Option<Box<dyn BallotStore>>>);
 
 impl BallotKeeper {
     pub(crate) fn open(&self, store: Box<dyn BallotStore>) {
-        *self.store() = Some(store);
+        *self.0.lock() = Some(store);
     }
 
     /// Stores the ballot of a leadership that has begun or was renewed.
     pub(crate) fn write(&self, election: &str, stored: impl FnOnce() -> Option<StoredBallot>) {
-        let result = self.store().as_mut().and_then(|store| Some(store.write(&stored()?)));
+        let result = self.0.lock().as_mut().and_then(|store| Some(store.write(&stored()?)));
         if let Some(Err(error)) = result {
             // If closing fails, too, the store stays in use, and the next promise closes it first.
             let _ = self.close(election, &format!("--state-dir cannot be written: {error}"));
@@ -84,7 +84,7 @@ impl BallotKeeper {
 
     /// Erases the ballot of a leadership that has ended.
     pub(crate) fn erase(&self) {
-        if let Some(store) = self.store().as_mut() {
+        if let Some(store) = self.0.lock().as_mut() {
             // A stale ballot is harmless, because no ballot is used twice.
             let _ = store.erase();
         }
@@ -92,16 +92,12 @@ impl BallotKeeper {
 
     /// Erases the ballot, and writes no further one. Logs `cause` the first time.
     pub(crate) fn close(&self, election: &str, cause: &str) -> io::Result<()> {
-        let mut guard = self.store();
+        let mut guard = self.0.lock();
         let Some(store) = guard.as_mut() else { return Ok(()) };
         store.close()?;
         *guard = None;
         drop(guard);
         log_crash_costs_ttl(election, cause);
         Ok(())
-    }
-
-    fn store(&self) -> MutexGuard<'_, Option<Box<dyn BallotStore>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -4,10 +4,11 @@
 //! connections are ready for the first lease. These polls write nothing, and do not count as a use of a new
 //! server.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use futures_util::future::join_all;
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_proto::{Operation, RequestId, Timing, VoterIndex, VoterView};
 
 use super::health_log::VoterHealth;
@@ -33,7 +34,7 @@ pub async fn poll_voters(
             let now = clock::now();
             let view = VoterView { reachable: completed.reply.error.is_none(), ..VoterView::default() };
             let state = {
-                let mut health = health.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut health = health.lock();
                 if !health.may_be_retired(&completed, voter.scope.lists().list()) {
                     health.record(now, &completed, &*metrics_sink);
                     health.record_warnings(now, index, voter.warnings(), &*metrics_sink);

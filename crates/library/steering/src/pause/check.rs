@@ -3,10 +3,11 @@
 //! Promise: a confirmation counts only with a read that was sent after the grants, and shows no pause. The
 //! core sees any other confirmation as lost, so the attempt fails. Concurrent attempts share a read.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_proto::{VoterIndex, VoterResponse};
 use quorate_redis::{Reply, without_slot};
 use quorate_runtime::BoxFuture;
@@ -48,7 +49,7 @@ impl PauseCheck {
     }
 
     pub(crate) fn learn(&self, responses: &Responses) {
-        lock(&self.known).learn(clock::now().at, responses.notes());
+        self.known.lock().learn(clock::now().at, responses.notes());
     }
 
     /// Returns when a pause has stopped an attempt.
@@ -64,12 +65,12 @@ impl PauseCheck {
         timeout: Duration,
         confirm: BoxFuture<Reply>,
     ) -> Reply {
-        let shared = Arc::clone(&lock(&self.voters[voter].next));
+        let shared = Arc::clone(&self.voters[voter].next.lock());
         let (read, reply) = tokio::join!(shared.get_or_init(|| self.read(voter, timeout)), confirm);
         match read {
             _ if !matches!(reply.response, VoterResponse::Confirmed { .. }) => reply,
             Ok(notes)
-                if lock(&self.known).is_paused_with(notes, without_slot(&election), clock::now().at) =>
+                if self.known.lock().is_paused_with(notes, without_slot(&election), clock::now().at) =>
             {
                 tracing::debug!(%election, "the attempt has met a pause");
                 self.pause_found.notify_one();
@@ -83,7 +84,7 @@ impl PauseCheck {
     async fn read(&self, voter: VoterIndex, timeout: Duration) -> VoterNotes {
         let VoterReads { next, read_lock } = &self.voters[voter];
         let _turn = tokio::time::timeout(MAX_QUEUE_TIME, read_lock.lock()).await;
-        *lock(next) = Arc::default();
+        *next.lock() = Arc::default();
         let store = self.note_store.clone().with_timeout(timeout);
         // After a move, operators reach the new server. Its pauses are not kept, because `resume` goes there, too.
         let (notes, on_new_server) = tokio::join!(
@@ -92,9 +93,4 @@ impl PauseCheck {
         );
         Ok(notes?.into_iter().chain(on_new_server).collect())
     }
-}
-
-/// Locks `mutex`, ignoring poisoning: no code panics while holding these locks.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -6,9 +6,10 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use quorate_host::sync::Mutex;
 use quorate_host::task;
 use quorate_redis::Lane;
 use quorate_runtime::admission::Admission;
@@ -84,7 +85,7 @@ impl Schedulers {
         let runtime = Handle::current().id();
         let lane = Lane::of(voter_timeout);
 
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         all.retain(|scheduler| scheduler.strong_count() > 0);
         // Check that the scheduler still runs, because a new tokio runtime may have the id of one that has
         // ended.

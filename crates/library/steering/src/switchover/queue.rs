@@ -2,8 +2,9 @@
 //!
 //! Most candidacies never get such a request, so the first request starts the task that handles them.
 
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
+use quorate_host::sync::Mutex;
 use quorate_host::{clock, task};
 use quorate_runtime::{ElectionHandle, ElectionView};
 use tokio::runtime::Handle;
@@ -65,12 +66,12 @@ impl SwitchoverQueue {
     /// The candidacy's list of candidates, in which the next leader publishes the state of its work.
     #[must_use]
     pub fn roster_store(&self) -> Option<RosterStore> {
-        Some(self.0.candidacy.as_ref()?.roster_store.lock().unwrap_or_else(PoisonError::into_inner).clone())
+        Some(self.0.candidacy.as_ref()?.roster_store.lock().clone())
     }
 
     pub(crate) fn set_roster_store(&self, roster_store: RosterStore) {
         if let Some(candidacy) = &self.0.candidacy {
-            *candidacy.roster_store.lock().unwrap_or_else(PoisonError::into_inner) = roster_store;
+            *candidacy.roster_store.lock() = roster_store;
         }
     }
 

@@ -7,12 +7,13 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::LocalBoxFuture;
 use quorate_config::ElectionSet;
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_redis::slot_name;
 use quorate_runtime::{BoxFuture, ElectionHandle, Phase, WorkEvent};
@@ -76,10 +77,6 @@ struct SlotActivity {
     has_opened: bool,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl Slots {
     /// Creates a builder for the slots 0 to `limit` − 1 of this name.
     pub(super) fn builder(name: &str, limit: usize) -> SlotsBuilder {
@@ -108,7 +105,7 @@ impl Slots {
     /// Campaigns for further slots if other processes hold all slots tried so far. Returns whether the caller
     /// should keep polling.
     fn campaign_for_more_slots(&self, now: Moment) -> bool {
-        let mut state = lock(&self.selection.state);
+        let mut state = self.selection.state.lock();
         if state.is_command_active {
             return false;
         }
@@ -141,7 +138,7 @@ impl Slots {
     /// Whether the command may run for this slot, which has just been won. Stops the campaigns that are not
     /// needed.
     fn try_select_slot(&self, won_slot: usize) -> bool {
-        let mut state = lock(&self.selection.state);
+        let mut state = self.selection.state.lock();
         let is_chosen = !state.is_command_active && state.is_campaigning[won_slot];
         if is_chosen {
             (state.won_slot, state.is_command_active) = (won_slot, true);
@@ -163,7 +160,7 @@ impl Slots {
 
     /// The slot that was won last.
     fn won_slot(&self) -> usize {
-        lock(&self.selection.state).won_slot
+        self.selection.state.lock().won_slot
     }
 }
 
@@ -241,7 +238,7 @@ impl SlotsBuilder {
     ) -> io::Result<oneshot::Receiver<ExecOutcome>> {
         plan.initial_reports().for_each(|report| slots.report(report));
         let (activity, outcome) = runner::start(plan, Box::new(slots.clone()), shutdown, deadline_sender)?;
-        *lock(&self.runner_handle) = Some(RunnerHandle { activity, slots: slots.clone() });
+        *self.runner_handle.lock() = Some(RunnerHandle { activity, slots: slots.clone() });
         Ok(outcome)
     }
 }
@@ -252,7 +249,7 @@ impl Activity for SlotActivity {
     }
 
     fn open(&mut self, term: Term) {
-        if let Some(RunnerHandle { activity, slots }) = &mut *lock(&self.runner_handle)
+        if let Some(RunnerHandle { activity, slots }) = &mut *self.runner_handle.lock()
             && slots.try_select_slot(self.slot)
         {
             self.has_opened = true;
@@ -261,7 +258,7 @@ impl Activity for SlotActivity {
     }
 
     fn close(&mut self, reason: EndReason) -> BoxFuture<()> {
-        let mut runner_handle = lock(&self.runner_handle);
+        let mut runner_handle = self.runner_handle.lock();
         if !std::mem::take(&mut self.has_opened) {
             return Box::pin(async {});
         }
@@ -272,7 +269,7 @@ impl Activity for SlotActivity {
         let selection = Arc::clone(&slots.selection);
         Box::pin(async move {
             activity_closed.await;
-            lock(&selection.state).is_command_active = false;
+            selection.state.lock().is_command_active = false;
             selection.activity_closed.notify_one();
         })
     }

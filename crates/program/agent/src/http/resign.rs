@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Extension;
@@ -16,6 +16,7 @@ use axum::http::header::{AUTHORIZATION, ORIGIN};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use futures_util::future::join_all;
+use quorate_host::sync::Mutex;
 use quorate_host::{clock, files};
 use quorate_http::server::{Connection, Peer};
 use quorate_proto::{Moment, Term, whole_ms};
@@ -55,7 +56,7 @@ pub(super) struct RefusalLogLimiter(Arc<Mutex<Option<Moment>>>);
 
 impl RefusalLogLimiter {
     fn should_log(&self, now: Moment) -> bool {
-        let mut last_logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last_logged = self.0.lock();
         let is_due = last_logged.is_none_or(|last| now.observer_elapsed(last) >= REFUSAL_LOG_INTERVAL);
         if is_due {
             *last_logged = Some(now);

@@ -4,7 +4,7 @@
 //! headers of errors. So a client layer records the delay, which applies to every request that fails before
 //! it is over.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::Response;
@@ -12,6 +12,7 @@ use hyper::header::RETRY_AFTER;
 use k8s_openapi::jiff::Timestamp;
 use k8s_openapi::jiff::fmt::rfc2822::DateTimeParser;
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_proto::Moment;
 
 use super::object::wall_time;
@@ -29,14 +30,14 @@ impl RetryAfter {
         let header = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok());
         if let Some(wait) = header.and_then(|text| parse(text, wall_time())) {
             let end = clock::now().at.plus(wait.min(MAX_WAIT));
-            let mut until = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut until = self.0.lock();
             *until = Some(until.map_or(end, |until| until.latest(end)));
         }
     }
 
     /// The remaining time of the requested delay.
     pub(super) fn remaining(&self) -> Option<Duration> {
-        let until = (*self.0.lock().unwrap_or_else(PoisonError::into_inner))?;
+        let until = (*self.0.lock())?;
         Some(until.observer_elapsed(clock::now().at)).filter(|remaining| !remaining.is_zero())
     }
 }

@@ -10,7 +10,6 @@ use quorate_host::clock;
 use quorate_proto::Primary;
 
 use super::{MemberInfo, MemberResponse, PrimaryLocator, WitnessSource};
-use crate::lock;
 
 pub(super) struct WitnessQuery<'a> {
     members: &'a PrimaryLocator,
@@ -83,7 +82,7 @@ impl<'a> WitnessQuery<'a> {
     }
 
     fn verdict(&self) -> Option<Primary<String>> {
-        match &mut *lock(&self.members.source) {
+        match &mut *self.members.source.lock() {
             WitnessSource::Configured(witnesses) => {
                 // Ignore a node that no other responding node knows. It may belong to another cluster, whose
                 // configuration epochs are unrelated.
@@ -107,7 +106,7 @@ impl<'a> WitnessQuery<'a> {
     }
 
     fn query_discovered(&mut self, timeout: Duration) {
-        let WitnessSource::Discovered(discovered) = &*lock(&self.members.source) else { return };
+        let WitnessSource::Discovered(discovered) = &*self.members.source.lock() else { return };
         for (id, peer) in discovered.peers() {
             if self.queried_ids.insert(id.clone()) {
                 self.queries.push(self.members.send_request(peer, Some(id), timeout));

@@ -12,7 +12,6 @@ use crate::connection::commands::moved_address::{record_failing_checks, suspend_
 use crate::connection::{VoterConnection, marker};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::link::connector::Connector;
-use crate::lock;
 use crate::transport::ConnectTimeouts;
 use crate::wire::{self, ScopedRequest};
 
@@ -65,7 +64,7 @@ impl RunningCheck {
         }
         match error {
             Some(error) if keeps_failing => self.report_failure(error, check.failure_lifetime()),
-            None if lock(&voter.checks_fail_until).take().is_some() => {
+            None if voter.checks_fail_until.lock().take().is_some() => {
                 tracing::info!(voter = name, "the voter's address can be checked again");
             }
             _ => {}
@@ -77,7 +76,7 @@ impl RunningCheck {
         let TaskContext { voter, old, scope, .. } = &self.0;
         let Connector { settings, dialer, .. } = &voter.check_connector;
         let error = dialer.refine_error(error).for_user(settings.username());
-        if lock(&voter.checks_fail_until).replace(clock::now().at.plus(lifetime)).is_none() {
+        if voter.checks_fail_until.lock().replace(clock::now().at.plus(lifetime)).is_none() {
             tracing::warn!(
                 voter = settings.name,
                 kind = error.kind.word(),

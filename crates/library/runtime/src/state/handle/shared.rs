@@ -3,9 +3,10 @@
 //! One lock guards the whole state, which is the current [`ElectionView`]. A reader takes a reference to that
 //! view. A writer changes it in place, or changes a copy if a reader still has it.
 
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, MutexGuard, OnceLock};
 
 use arc_swap::ArcSwapOption;
+use quorate_host::sync::Mutex;
 use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
 use quorate_work_contract::{Claim, WorkEvent};
 use tokio::sync::{broadcast, watch};
@@ -54,7 +55,7 @@ impl SharedState {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Arc<ElectionView>> {
-        self.view.lock().unwrap_or_else(PoisonError::into_inner)
+        self.view.lock()
     }
 
     /// Changes the state. No reader sees a part of the change.
@@ -200,7 +201,7 @@ mod tests {
             let unlocked_lines = Arc::new(AtomicUsize::new(0));
             let (shared, lines) = (Arc::clone(&handle.shared), Arc::clone(&unlocked_lines));
             let log = tracing_subscriber::fmt().with_writer(move || {
-                lines.fetch_add(shared.view.try_lock().is_ok().into(), Ordering::Relaxed);
+                lines.fetch_add(shared.view.try_lock().is_some().into(), Ordering::Relaxed);
                 std::io::sink()
             });
             let late = Now { at: elected.at.plus(ttl), ..elected };

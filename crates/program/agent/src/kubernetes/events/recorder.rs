@@ -4,12 +4,13 @@
 //! fails. Events beyond the limit are counted.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 use quorate_host::clock;
+use quorate_host::sync::Mutex;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_runtime::{
     ElectionHandle, MetricEvent, MetricsSink, PublisherErrorKind, PublisherName, WorkEnd, end_reason_str,
@@ -72,7 +73,7 @@ impl EventRecorder {
     }
 
     pub(in crate::kubernetes) fn record(&self, election: &str, event: PodEvent) {
-        if self.0.is_enabled && lock(&self.0.limit).admits(event.reason_action_and_type().0, clock::now().at)
+        if self.0.is_enabled && self.0.limit.lock().admits(event.reason_action_and_type().0, clock::now().at)
         {
             self.queue(election, event);
         }
@@ -80,7 +81,7 @@ impl EventRecorder {
 
     /// Queues one summary of the Events that the rate limit has dropped since the last call, if any.
     pub(super) fn record_suppressed(&self, set: &str) {
-        let counts = std::mem::take(&mut lock(&self.0.limit).suppressed);
+        let counts = std::mem::take(&mut self.0.limit.lock().suppressed);
         if !counts.is_empty() {
             self.queue(set, PodEvent::Suppressed(counts));
         }
@@ -148,12 +149,12 @@ impl ElectionObserver {
         match metric {
             MetricEvent::Elected(reason) => {
                 let term = self.election.claim().map(|claim| claim.term);
-                *lock(&self.term) = term;
+                *self.term.lock() = term;
                 Some(PodEvent::Elected { term, after: reason.word() })
             }
-            MetricEvent::Ended(EndReason::Resigned) => Some(PodEvent::Released { term: *lock(&self.term) }),
+            MetricEvent::Ended(EndReason::Resigned) => Some(PodEvent::Released { term: *self.term.lock() }),
             MetricEvent::Ended(reason) => {
-                Some(PodEvent::Lost { term: *lock(&self.term), why: end_reason_str(reason) })
+                Some(PodEvent::Lost { term: *self.term.lock(), why: end_reason_str(reason) })
             }
             MetricEvent::EpochReset(kind) => Some(PodEvent::EpochReset(kind)),
             MetricEvent::WorkFailed { code } => Some(PodEvent::WorkerFailed { code }),
@@ -179,10 +180,6 @@ impl Drop for ElectionObserver {
     fn drop(&mut self) {
         self.set_quorum(true);
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
