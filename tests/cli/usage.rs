@@ -1,6 +1,7 @@
 //! The command line, through the real binary: help texts explain, mistakes are usage errors, output is
 //! complete.
 
+use std::assert_matches;
 use std::io::Read;
 use std::process::{Command, Output, Stdio};
 
@@ -315,7 +316,7 @@ fn misplaced_url_error_hides_password() {
     ] {
         let Output { status, stdout, stderr } = quorate(&arguments);
         let reported = String::from_utf8([stdout, stderr].concat()).unwrap();
-        assert!(matches!(status.code(), Some(2 | 64)), "{arguments:?}: {reported}");
+        assert_matches!(status.code(), Some(2 | 64), "{arguments:?}: {reported}");
         assert!(reported.contains("***") && !reported.contains("hunter2"), "{arguments:?}: {reported}");
     }
 }

@@ -1,5 +1,7 @@
 //! Locks of a program that has both lists of voters.
 
+use std::assert_matches;
+
 use quorate::{Error, Voters};
 use quorate_testkit::candidate::{Voters as Servers, eventually, memory_field};
 
@@ -19,7 +21,7 @@ fn locks_stay_exclusive_and_available_through_voter_change() {
     block_on(async {
         let first = with_timeout(both.lock("invoice").ttl(TTL).take()).await.unwrap();
         let refused = with_timeout(former.lock("invoice").ttl(TTL).wait(WAIT_TIMEOUT).try_take()).await;
-        assert!(matches!(refused, Err(Error::Locked { .. })), "{refused:?}");
+        assert_matches!(refused, Err(Error::Locked { .. }));
         eventually("new voters have a floor", || {
             new.servers.iter().all(|one| !memory_field(one, ":floor").is_empty())
         });

@@ -1,5 +1,6 @@
 //! `heartbeat_timeout` hands over an election whose work hangs.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate::{Assignment, Election, Elections, EndReason, Error, Leadership, Tenure};
@@ -151,9 +152,7 @@ fn hung_shard_moves_alone_and_delays_no_shutdown() {
         let work = healthy.clone();
         let beating = tokio::spawn(async move { beat_for(&work, LONG_TTL).await });
         let stop = with_timeout(set.next()).await.unwrap();
-        assert!(
-            matches!(&stop, Assignment::Stop { election, reason: EndReason::NoHeartbeat, .. } if election == hung.election())
-        );
+        assert_matches!(&stop, Assignment::Stop { election, reason: EndReason::NoHeartbeat, .. } if election == hung.election());
 
         let mut other =
             Elections::builder(["a", "b"]).each(with_long_timeouts).start(&connect(&servers)).unwrap();

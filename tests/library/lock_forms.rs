@@ -1,5 +1,6 @@
 //! Locks with a longest hold, with several slots and on several names, and who has a lock.
 
+use std::assert_matches;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -55,7 +56,7 @@ fn limit_caps_holders_and_waiter_gets_released_slot() {
         let third = with_timeout(export("c").take()).await.unwrap();
         assert_eq!([plain.slot(), second.slot(), third.slot()], [0, 1, 2]);
         assert_eq!([plain.name(), third.name()], ["export", "export\u{a0}#2"]);
-        assert!(matches!(voters.lock(third.name()).take().await, Err(Error::Setting { .. })));
+        assert_matches!(voters.lock(third.name()).take().await, Err(Error::Setting { .. }));
         assert!(export("").is_locked().await.unwrap());
 
         let a = plain.term();
@@ -68,7 +69,7 @@ fn limit_caps_holders_and_waiter_gets_released_slot() {
         wait_until(async || is_named(export("d").wait(Duration::ZERO)).await).await;
         wait_until(async || is_named(export("d").wait(Duration::from_millis(200))).await).await;
         let smaller = with_timeout(export("d").limit(2).try_take()).await.unwrap_err();
-        assert!(matches!(&smaller, Error::AllLocked { holders, .. } if holders.len() == 2), "{smaller}");
+        assert_matches!(&smaller, Error::AllLocked { holders, .. } if holders.len() == 2);
 
         let mut waiter = tokio::spawn(export("d").take());
         assert!(tokio::time::timeout(Duration::from_millis(200), &mut waiter).await.is_err());
@@ -121,10 +122,7 @@ fn holder_query_returns_holder_or_names_missing_voters() {
         // One voter is held and one is free: the third decides.
         servers.stop(1..2);
         let unknown = connect(&servers).lock("old").ttl(TTL).holder().await.unwrap_err();
-        assert!(
-            matches!(&unknown, Error::HolderUnknown { missing, .. } if missing.contains_key("b")),
-            "{unknown}"
-        );
+        assert_matches!(&unknown, Error::HolderUnknown { missing, .. } if missing.contains_key("b"));
         assert_eq!(with_timeout(send_request("unused")).await, Ok(None));
         servers.resume(1..2);
     });

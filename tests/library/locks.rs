@@ -1,5 +1,6 @@
 //! Locks: short work on short-lived names.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate::{Error, Lock, LockBuilder, Voters};
@@ -88,7 +89,7 @@ fn short_wait_reports_unreachable_voters() {
     // A voter has half a minute to respond.
     let lock = voters.lock(NAME).ttl(Duration::from_mins(10)).wait(Duration::from_secs(2));
     let refused = block_on(lock.take()).unwrap_err();
-    assert!(matches!(&refused, Error::VotersMissing { missing, .. } if missing.len() == 3), "{refused}");
+    assert_matches!(&refused, Error::VotersMissing { missing, .. } if missing.len() == 3);
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! Voters with the data of another list of voters: one of them stops nobody, and inertness ends with its
 //! cause.
 
+use std::assert_matches;
+
 use quorate::{Assignment, Elections, Error};
 use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Launch, Voters as Servers, count, eventually, log_lines};
@@ -47,10 +49,10 @@ fn inert_candidates_recover_after_voters_are_repaired() {
     block_on(async {
         let voters = connect(&servers);
         let mut election = candidate("one").start(&voters).unwrap();
-        assert!(matches!(with_timeout(election.campaign()).await, Err(Error::OtherVoters { .. })));
+        assert_matches!(with_timeout(election.campaign()).await, Err(Error::OtherVoters { .. }));
         let set = Elections::builder(["shard"]).each(|each| each.ttl(TTL).voter_timeout(VOTER_TIMEOUT));
         let mut set = set.start(&voters).unwrap();
-        assert!(matches!(with_timeout(set.next()).await, Err(Error::OtherVoters { .. })));
+        assert_matches!(with_timeout(set.next()).await, Err(Error::OtherVoters { .. }));
 
         store("1 a,b,c");
         with_timeout(async {

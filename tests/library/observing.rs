@@ -1,5 +1,6 @@
 //! Metrics and events of the elections of a program.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use quorate::{Assignment, Elections, Error, Event, EventKind, Events, Leadership, Metrics, Voters};
@@ -63,7 +64,7 @@ fn metrics_join_registry_of_program_once() {
     let registry = prometheus::Registry::new();
     registry.register(Box::new(prometheus::IntCounter::new("own_total", "Its own").unwrap())).unwrap();
     registry.register(Box::new(metrics.clone())).unwrap();
-    assert!(matches!(registry.register(Box::new(Metrics::new())), Err(prometheus::Error::AlreadyReg)));
+    assert_matches!(registry.register(Box::new(Metrics::new())), Err(prometheus::Error::AlreadyReg));
     let scrape = || prometheus::TextEncoder::new().encode_to_string(&registry.gather()).unwrap();
 
     block_on(async {

@@ -1,5 +1,6 @@
 //! A program that asks for much at once becomes slower, and nothing else.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -245,7 +246,7 @@ fn standbys_queue_during_voter_outage_and_lead_afterwards() {
         with_long_timeout(voters.lock("first").take()).await.unwrap().release().await;
         servers.stop(0..2);
         let refused = voters.lock("second").try_take().await;
-        assert!(matches!(refused, Err(Error::VotersMissing { .. })), "{refused:?}");
+        assert_matches!(refused, Err(Error::VotersMissing { .. }));
 
         let campaign = |number| {
             let mut election = Election::builder(format!("shard-{number}")).start(&voters).unwrap();

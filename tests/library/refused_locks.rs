@@ -1,5 +1,6 @@
 //! Locks that are refused although nobody works: the holder has crashed, or the server forbids the name.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate::{Error, NotAcquired, Voters};
@@ -45,7 +46,7 @@ fn assert_names_expired_holder(refused: &NotAcquired) {
 fn crashed_holder_counts_as_locked_only_until_its_lease_expires() {
     let servers = after_crash();
     let refused = try_once(&servers);
-    assert!(matches!(refused.error, Error::Locked { holder: Some(_), .. }), "{refused}");
+    assert_matches!(refused.error, Error::Locked { holder: Some(_), .. }, "{refused}");
 
     expire_lease(&servers.servers);
     assert_names_expired_holder(&try_once(&servers));
@@ -62,7 +63,7 @@ fn lease_at_one_voter_counts_as_locked_if_silent_voter_may_complete_its_quorum()
     expire_lease(&servers.servers[..1]);
     servers.stop(2..3);
     let refused = try_once(&servers);
-    assert!(matches!(refused.error, Error::Locked { holder: Some(_), .. }), "{refused}");
+    assert_matches!(refused.error, Error::Locked { holder: Some(_), .. }, "{refused}");
 
     expire_lease(&servers.servers[1..2]);
     assert_names_expired_holder(&try_once(&servers));

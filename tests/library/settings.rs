@@ -1,5 +1,6 @@
 //! Each invalid setting gets one message, and no password is ever shown.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate::{Election, Error, Voters};
@@ -78,7 +79,7 @@ fn campaign_fails_after_runtime_is_dropped() {
     let voters = Voters::new(urls).unwrap();
     let mut election = block_on(async { Election::builder("orders").start(&voters) }).unwrap();
     let error = block_on(election.campaign()).unwrap_err();
-    assert!(matches!(error, Error::Ended { .. }), "{error}");
+    assert_matches!(error, Error::Ended { .. });
     assert!(error.to_string().contains("start the election again"));
 }
 

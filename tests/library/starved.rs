@@ -1,6 +1,7 @@
 //! Work is told to stop by a timer of its own runtime, while the runtime that renews its lease gets no CPU
 //! time.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate::{Assignment, Elections, EndReason};
@@ -48,12 +49,12 @@ fn election_set_on_starved_runtime_reports_lost_leadership_once() {
 
     let without_timers = Builder::new_current_thread().build().unwrap();
     let stop = without_timers.block_on(set.next());
-    assert!(matches!(stop, Ok(Assignment::Stop { reason: EndReason::Lapsed, .. })), "{stop:?}");
+    assert_matches!(stop, Ok(Assignment::Stop { reason: EndReason::Lapsed, .. }));
     assert!(!leadership.may_work());
     renewing.block_on(async {
         // Meanwhile the election's task sees the lapse, too.
         assert!(tokio::time::timeout(TTL / 10, set.next()).await.is_err());
         with_timeout(leadership.resign()).await;
-        assert!(matches!(with_timeout(set.next()).await, Ok(Assignment::Lead(_))));
+        assert_matches!(with_timeout(set.next()).await, Ok(Assignment::Lead(_)));
     });
 }

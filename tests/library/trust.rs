@@ -1,5 +1,6 @@
 //! `trust_servers`: locks, elections and sets on a server without `INFO`.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate::{Election, Elections, Error, ResetPolicy, TrustServers, Voters};
@@ -31,7 +32,7 @@ fn trust_all_grants_lock_immediately_after_data_loss() {
             };
             let mut held = vec![take().await.unwrap()];
             for loss in [&["DEL", "quorate:{orders}:lease"][..], &["FLUSHALL"]] {
-                assert!(matches!(take().await, Err(Error::Locked { .. })), "{version:?}");
+                assert_matches!(take().await, Err(Error::Locked { .. }), "{version:?}");
                 server.command(loss).unwrap();
                 let next = take().await.unwrap();
                 assert!(held.iter().all(|earlier| earlier.term() < next.term()), "{version:?}");
@@ -59,6 +60,6 @@ fn trust_data_elects_without_info_and_rejects_other_modes() {
             said.contains("trustServers: data, and this program has all") && said.contains("quorate reset")
         );
         let halting = Election::builder("orders").on_epoch_reset(ResetPolicy::Halt);
-        assert!(matches!(halting.start(&connect(&server, TrustServers::All)), Err(Error::Setting { .. })));
+        assert_matches!(halting.start(&connect(&server, TrustServers::All)), Err(Error::Setting { .. }));
     });
 }

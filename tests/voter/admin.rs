@@ -1,5 +1,7 @@
 //! What `quorate reset` and `quorate check` do at a voter, script by script.
 
+use std::assert_matches;
+
 use quorate_local_redis::RestartData;
 use quorate_proto::{Ballot, Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Inspection, Removal, Scope, Survey, SurveyedKey, Voter, VoterErrorKind};
@@ -85,7 +87,7 @@ on_every_server! {
         assert_eq!(fixture.remove(&survey).await, Removal::Changed, "another election was renewed since");
         fixture.switch_election("billing");
         assert_eq!(fixture.dump_state(), before, "and can be renewed again");
-        assert!(matches!(fixture.confirm(2, 102).await, VoterResponse::Confirmed { .. }));
+        assert_matches!(fixture.confirm(2, 102).await, VoterResponse::Confirmed { .. });
         let survey = fixture.survey().await;
         fixture.server.restart(RestartData::Saved).unwrap();
         let _broken = fixture.voter.admin(&fixture.scope, TEST_TIMEOUT).survey(None).await;
@@ -176,9 +178,9 @@ on_every_server! {
         let survey = fixture.survey().await;
         fixture.server.replicate(Some(&primary.server)).unwrap();
         let error = fixture.voter.admin(&fixture.scope, TEST_TIMEOUT).survey(None).await.unwrap_err();
-        assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
+        assert_matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly, "{error}");
         let error = fixture.voter.admin(&fixture.scope, TEST_TIMEOUT).remove(survey.fingerprint()).await.unwrap_err();
-        assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
+        assert_matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly, "{error}");
         assert!(primary.exists(primary.scope.memory_key()));
     }
 }

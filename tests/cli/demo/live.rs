@@ -1,5 +1,6 @@
 //! The live demo in a real terminal, with real servers, candidates and keys.
 
+use std::assert_matches;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -132,7 +133,7 @@ fn second_signal_restores_terminal_and_leaves_no_process() {
     signal(&terminal, Signal::SIGINT);
     // The first one may have been enough by then.
     let code = terminal.wait_for_exit().exit_code();
-    assert!(matches!(code, 0 | 130 | 143), "{code}");
+    assert_matches!(code, 0 | 130 | 143);
     assert!(terminal.is_restored());
     demo_directory.assert_no_processes(terminal.child.process_id().unwrap());
 }

@@ -1,5 +1,6 @@
 //! Token services, redirects, and registries that are slow, absent or broken.
 
+use std::assert_matches;
 use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;
 
@@ -46,7 +47,7 @@ async fn login_reaches_token_service_but_not_redirect_target() {
     assert_eq!(storage.requests()[0].authorization, "");
 
     assert_eq!(read(pull_secret(&registry.host, "wrong")).await, Err(Error::Denied));
-    assert!(matches!(read(pull_secret(&storage.host, "sesame")).await, Err(Error::NoLogin(_))));
+    assert_matches!(read(pull_secret(&storage.host, "sesame")).await, Err(Error::NoLogin(_)));
 }
 
 #[tokio::test]

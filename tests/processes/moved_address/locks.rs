@@ -1,5 +1,6 @@
 //! Locks of the agent and of the Rust library.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate::{Election, Error, Voters};
@@ -147,7 +148,7 @@ async fn library_reserves_all_names_of_two_key_prefixes() {
     assert!(tokio::time::timeout(TIME_TO_WIN, rival.campaign()).await.is_err(), "two lead");
     for (attempt, (_, name)) in tries.into_iter().zip(LOCKS) {
         let outcome = attempt.await.unwrap();
-        assert!(matches!(outcome, Err(Error::Reserved { .. })), "{name}: {outcome:?}");
+        assert_matches!(outcome, Err(Error::Reserved { .. }), "{name}: {outcome:?}");
         assert!(is_reserved(&fixture.new, name), "{name}");
     }
     assert!(leadership.holds() && held.iter().all(quorate::Lock::holds));

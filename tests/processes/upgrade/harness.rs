@@ -1,5 +1,6 @@
 //! The last release's program, and an election whose candidates can run either version.
 
+use std::assert_matches;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
@@ -192,7 +193,7 @@ impl Rollout {
     pub fn json(&self, program: Program, command: &str) -> Value {
         let (_, printed) = self.command(program, &[command, "-o", "json"]);
         let first = serde_json::Deserializer::from_str(&printed).into_iter().next();
-        assert!(matches!(first, Some(Ok(_))), "{printed}");
+        assert_matches!(first, Some(Ok(_)), "{printed}");
         first.unwrap().unwrap()
     }
 }

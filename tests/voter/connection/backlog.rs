@@ -1,5 +1,7 @@
 //! More requests than a voter answers within their timeout.
 
+use std::assert_matches;
+
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 use quorate_proto::{Ballot, GrantTerm};
@@ -42,7 +44,7 @@ async fn backlog_prioritizes_renewals_without_timeouts_or_reordered_releases() {
     let [.., granted, released, renewed] = &replies[..] else { unreachable!() };
     assert_eq!(renewed.response, VoterResponse::Confirmed { term });
     assert!(renewed.received.is_before(granted.received));
-    assert!(matches!(granted.response, VoterResponse::Granted { .. }), "{granted:?}");
+    assert_matches!(granted.response, VoterResponse::Granted { .. }, "{granted:?}");
     assert_eq!(released.response, VoterResponse::Released);
     assert_eq!(fixture.redis(&["EXISTS", fixture.scope.for_election(&format!("n{last}")).lease_key()]), "0");
 }

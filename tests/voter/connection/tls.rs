@@ -1,5 +1,7 @@
 //! The certificates of the server and of the client.
 
+use std::assert_matches;
+
 use quorate_local_redis::{LocalServer, ServerOptions};
 use quorate_redis::{Address, TlsIdentity, TlsSettings, Voter, VoterErrorKind};
 use quorate_testkit::{Cluster, Sentinels, TEST_TIMEOUT, Version, settings, start};
@@ -119,14 +121,14 @@ async fn tls_scheme_mismatch_is_reported() {
     let voter = voter_of(&plain, certificates.trusting("ca.crt", None));
     // A plain server waits for the end of a line that a handshake need not have.
     let kind = poll_voter(&voter, SHORT_TIMEOUT).await.error.unwrap().kind;
-    assert!(matches!(kind, VoterErrorKind::Tls | VoterErrorKind::Timeout), "{kind:?}");
+    assert_matches!(kind, VoterErrorKind::Tls | VoterErrorKind::Timeout);
     let is_named =
         async || poll_voter(&voter, SHORT_TIMEOUT).await.error.unwrap().to_string().contains("scheme");
     repeat_until("the scheme is named", is_named).await;
     let encrypted = certificates.server("no");
     let voter = Voter::new(settings(&encrypted.url().replace("rediss://", "redis://")));
     let kind = poll_error(&voter).await.kind;
-    assert!(matches!(kind, VoterErrorKind::Garbage | VoterErrorKind::Unreachable), "{kind:?}");
+    assert_matches!(kind, VoterErrorKind::Garbage | VoterErrorKind::Unreachable);
     assert!(poll_error(&voter).await.to_string().contains("scheme"));
 }
 

@@ -1,6 +1,7 @@
 //! The conversion of records of format 1 (protocol.md §7). The records are written by hand, to have every
 //! state on every server; tests/processes/upgrade has those of the real programs.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate_local_redis::RestartData;
@@ -60,7 +61,7 @@ on_real_and_simulated! {
             let shown = fixture.propose(9).await;
             assert_eq!(fixture.field("=orders"), format!("41 0 500 20000 {HOLDER} {FORMER_WHO}"));
             assert_eq!((shown.standing, shown.seen.holder), (Standing::Member, Some(HOLDER)));
-            assert!(matches!(shown.key, LeaseKey::Holders { left } if left <= Duration::from_secs(19)), "{shown:?}");
+            assert_matches!(shown.key, LeaseKey::Holders { left } if left <= Duration::from_secs(19), "{shown:?}");
             assert_eq!(fixture.lease(), format!("quorate2:{:032x}", HOLDER.0));
             assert!(!has_record(&fixture));
             assert_eq!([":format", ":voters", ":voter", ":told"].map(|name| fixture.field(name)), ["2", "1 a,b,c", "a", "20000"]);
@@ -235,7 +236,7 @@ on_every_server! {
         fixture.voter = Voter::new(settings(&fixture.server.url().replace("://", "://quorate:secret@")));
         write_record(&fixture, &[]);
         write_lease(&fixture);
-        assert!(matches!(fixture.propose(9).await.key, LeaseKey::Holders { .. }));
+        assert_matches!(fixture.propose(9).await.key, LeaseKey::Holders { .. });
         assert_eq!(fixture.release(HOLDER.0).await, VoterResponse::Released);
         assert_eq!((fixture.grant_and_observe(2).await.term, has_record(&fixture)), (501, false));
     }
@@ -251,7 +252,7 @@ on_real_and_simulated! {
             let shown = observation(reply.response);
             let details = reply.details.unwrap();
             assert_eq!((shown.standing, shown.seen.holder, shown.term), (Standing::Member, Some(HOLDER), 500));
-            assert!(matches!(shown.key, LeaseKey::Holders { .. }), "{shown:?}");
+            assert_matches!(shown.key, LeaseKey::Holders { .. }, "{shown:?}");
             assert_eq!((details.who.as_str(), details.electorate.as_deref()), (FORMER_WHO, Some("1 a,b,c")));
             assert_eq!(write_counter(&fixture), before);
 

@@ -1,5 +1,6 @@
 //! What each operation does.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate_proto::{
@@ -283,7 +284,7 @@ on_real_and_simulated! {
         let seen = fixture.propose(1).await.seen;
         let adopting = fixture.send_request(grant(1, GrantTerm::Adopt(900), seen));
         let (adopted, _) = futures_util::future::join(adopting, fixture.release(1)).await;
-        assert!(matches!(adopted, VoterResponse::Granted { .. }), "{adopted:?}");
+        assert_matches!(adopted, VoterResponse::Granted { .. });
         assert!(fixture.observe().await.seen.released);
     }
 }

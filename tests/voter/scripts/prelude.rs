@@ -1,6 +1,7 @@
 //! The rules of every operation: whom the memory and the key belong to, and whether the voter still has its
 //! data.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate_local_redis::RestartData;
@@ -43,7 +44,7 @@ on_real_and_simulated! {
         fixture.redis(&["SET", &key, "redlock", "PX", "60000"]);
         assert_eq!(fixture.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 }, "the record alone");
         let seen = fixture.observe().await.seen;
-        assert!(matches!(fixture.grant(1, 0, seen).await, VoterResponse::Granted { .. }), "a renewal, the record alone");
+        assert_matches!(fixture.grant(1, 0, seen).await, VoterResponse::Granted { .. }, "a renewal, the record alone");
         assert_eq!(fixture.release(1).await, VoterResponse::Released);
         assert_eq!(fixture.lease(), "redlock");
         assert!(fixture.redis(&["PTTL", &key]).parse::<u64>().unwrap() > 50_000);
@@ -177,7 +178,7 @@ on_every_server! {
         let reply = fixture.send_with_high_water(Operation::observe(Some(2)), None).await;
         assert_eq!(reply.response, VoterResponse::Replica);
         let kind = reply.error.unwrap().kind;
-        assert!(matches!(kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{kind:?}");
+        assert_matches!(kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly);
         eventually("the old primary has copied", || {
             fixture.redis(&["INFO", "replication"]).contains("master_link_status:up")
         }).await;
@@ -330,7 +331,7 @@ on_every_server! {
                 // What the release told its listeners is never more than the voter knows later.
                 let reported = high_water_at(instance, fixture.field(":removals").parse().unwrap());
                 let reply = fixture.send_with_high_water(Operation::observe(None), Some(reported)).await;
-                assert!(matches!(reply.response, VoterResponse::Observed(_)), "{:?}", reply.response);
+                assert_matches!(reply.response, VoterResponse::Observed(_));
             }
         }
     }

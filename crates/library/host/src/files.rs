@@ -248,6 +248,8 @@ pub fn read_private_key(path: &Path) -> Result<PrivateKeyDer<'static>, FileError
 #[cfg(test)]
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use std::assert_matches;
+
     use super::*;
 
     fn password_in(bytes: &[u8]) -> Result<String, FileError> {
@@ -273,7 +275,7 @@ mod tests {
         let utf32: Vec<u8> = "\u{feff}sesame".chars().flat_map(|c| u32::from(c).to_le_bytes()).collect();
         let without_mark = utf16("sesame", u16::to_le_bytes);
         for bytes in [&utf32[..], &without_mark, b"s\xE9same", b"\xFF\xFEa", b"\xFF\xFE\0\xD8"] {
-            assert!(matches!(password_in(bytes), Err(FileError::NotText)), "{bytes:?}");
+            assert_matches!(password_in(bytes), Err(FileError::NotText), "{bytes:?}");
         }
     }
 

@@ -165,6 +165,7 @@ impl Node {
 #[cfg(test)]
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use std::assert_matches;
     use std::time::Duration;
 
     use tokio::runtime;
@@ -200,6 +201,6 @@ mod tests {
         let ended = runtime().block_on(async {
             tokio::time::timeout(Duration::from_secs(30), joined.run(NoWork, CancellationToken::new())).await
         });
-        assert!(matches!(ended, Ok(Err(ElectionError::Steering))), "{ended:?}");
+        assert_matches!(ended, Ok(Err(ElectionError::Steering)));
     }
 }

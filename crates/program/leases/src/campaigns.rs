@@ -3,7 +3,7 @@
 //! leaves.
 
 use std::collections::HashMap;
-use std::sync::{Arc, MutexGuard, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use quorate_api::hosting::Host;

@@ -86,6 +86,8 @@ impl Sources {
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a test that fails may panic")]
 mod tests {
+    use std::assert_matches;
+
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
     use url::Url;
@@ -121,7 +123,7 @@ mod tests {
             assert_eq!(tried_sources(image, &[], &allowed).unwrap(), image);
         }
         for image in ["nginx", "r.test/a", "own.test/a", "eu.own.test.other.test/a"] {
-            assert!(matches!(tried_sources(image, &[], &allowed), Err(Error::NotAllowed(_))), "{image}");
+            assert_matches!(tried_sources(image, &[], &allowed), Err(Error::NotAllowed(_)), "{image}");
         }
         assert_eq!(tried_sources("nginx", &["docker.io=m.test"], &allowed).unwrap(), "m.test/library/nginx");
     }

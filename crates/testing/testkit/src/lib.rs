@@ -33,6 +33,7 @@ mod threads;
 pub mod tunnel;
 pub mod wall_clock;
 
+use std::assert_matches;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -282,7 +283,7 @@ impl VoterFixture {
 
     pub async fn grant_and_observe(&self, ballot: u128) -> Observation {
         let response = self.grant(ballot, 0, self.observe().await.seen).await;
-        assert!(matches!(response, VoterResponse::Granted { .. }), "{response:?}");
+        assert_matches!(response, VoterResponse::Granted { .. });
         self.observe().await
     }
 

@@ -1,6 +1,8 @@
 //! A change of voters (protocol.md, rules C1 to C7). `0,1,2>0` is a configuration with former and present
 //! voters.
 
+use std::assert_matches;
+
 use quorate_proto::{
     Action, Bug, CandidateSettings, ChangeObstacle, ChangeStep, Cooldown, Event, Mutation, Timing,
     TrustServers, VoterList, observer_wait,
@@ -421,10 +423,7 @@ fn new_voters_are_ready_only_after_longest_ttl() {
     let mut command = sim.command("0>1", &[]);
     sim.round_without_starting_change(&mut command);
     let obstacles: Vec<_> = command.change.obstacles().collect();
-    assert!(
-        matches!(obstacles[..], [(1, ChangeObstacle::DataTooRecent(time))] if time > 3 * TTL),
-        "{obstacles:?}"
-    );
+    assert_matches!(obstacles[..], [(1, ChangeObstacle::DataTooRecent(time))] if time > 3 * TTL, "{obstacles:?}");
 
     sim.advance(6 * TTL);
     sim.round_without_starting_change(&mut command);

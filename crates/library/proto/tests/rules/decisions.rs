@@ -1,5 +1,6 @@
 //! What a candidate reports about its decisions.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate_proto::{Action, AttemptFailure, Cooldown, Decision, Event, Mutation, VoterSet, WaitReason};
@@ -31,7 +32,7 @@ fn first_election_traces_each_decision() {
     let term = sim.terms(0)[0];
     let voters = VoterSet::from_iter([0, 1]);
     let [.., began, granted, verified] = decisions[..] else { panic!("{messages:?}") };
-    assert!(matches!(began, Decision::AttemptBegan { is_after_release: false, .. }), "{messages:?}");
+    assert_matches!(began, Decision::AttemptBegan { is_after_release: false, .. }, "{messages:?}");
     assert_eq!(granted, Decision::Granted { voters, term, needs_raise: false });
     assert_eq!(verified, Decision::Verified { term });
 }

@@ -1,5 +1,6 @@
 //! Marks: time that a host has seen pass counts for its later processes, and for nobody else.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate_fakes::VoterModel;
@@ -221,7 +222,7 @@ fn crash_loop_leaves_bounded_number_of_records() {
         let name = format!("job-{number}");
         let taking = grant(number, sim.observe_election(&name, 0).seen, GrantTerm::Proposed(1));
         let taking = VoterRequest { sent: Some(sim.reading(0).into()), ..taking.into() };
-        assert!(matches!(sim.apply(&name, 0, &taking, None).response, VoterResponse::Granted { .. }));
+        assert_matches!(sim.apply(&name, 0, &taking, None).response, VoterResponse::Granted { .. });
         sim.advance(TTL / 10);
         // Those of two ttls, and of the grants since the last one that cleared up.
         assert!(sim.voters[0].records() <= 21 + 32 + 1);

@@ -1,5 +1,7 @@
 //! One voter that stores another list of voters.
 
+use std::assert_matches;
+
 use quorate_proto::{Action, Bug, CandidateSettings, Cooldown, Mutation};
 
 use super::simulator::{Link, Simulator, TTL};
@@ -82,7 +84,7 @@ fn mismatched_voter_list_prevents_epoch_reset() {
 #[test]
 fn candidate_campaigns_again_after_mismatched_voter_is_wiped() {
     let mut sim = with_replaced_voter_list(Mutation::none());
-    assert!(matches!(sim.participants[1].reported[..], [Action::Inert(Some(_))]));
+    assert_matches!(sim.participants[1].reported[..], [Action::Inert(Some(_))]);
     sim.restart_empty(0);
     sim.advance(2 * TTL);
     assert!(sim.leads(1) && sim.participants[1].reported.contains(&Action::Inert(None)));

@@ -1,5 +1,6 @@
 //! Release notifications save an observation, and decide nothing.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate_proto::{
@@ -123,7 +124,7 @@ fn leader_readmits_no_voter_on_notification_alone() {
         key_did_not_expire: true,
         term: GrantTerm::Proposed(1),
     };
-    assert!(matches!(sim.send_directly(4, grant), VoterResponse::Granted { .. }));
+    assert_matches!(sim.send_directly(4, grant), VoterResponse::Granted { .. });
     // Watched for less than O, but for longer than it takes to renew.
     sim.advance(TTL / 2);
     let since = sim.now();
@@ -308,7 +309,7 @@ fn poll_racing_with_notification_does_not_stall_attempt() {
     // A grant that is refused pins the name, with a record that has no holder.
     let term = GrantTerm::Proposed(1);
     let stale = Operation::Grant { ballot: Ballot(9), ttl: TTL, seen, key_did_not_expire: false, term };
-    assert!(matches!(sim.send_directly(2, stale), VoterResponse::Refused(_)));
+    assert_matches!(sim.send_directly(2, stale), VoterResponse::Refused(_));
     sim.advance(ONE_WAY_DELAY * 99 / 100);
     assert_eq!(
         sim.count_requests(since, |sender_index, voter, _| (sender_index, voter) == (1, 2)),

@@ -1,6 +1,7 @@
 //! Rule 3 with few requests: an attempt asks a quorum first, more voters after a refusal, and all if it takes
 //! long.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate_proto::{
@@ -91,7 +92,7 @@ fn attempt_replaces_refusing_voter_with_another() {
     let seen = sim.observe(0).seen;
     let term = GrantTerm::Proposed(1);
     let grant = Operation::Grant { ballot: Ballot(9), ttl: TTL, seen, key_did_not_expire: true, term };
-    assert!(matches!(sim.send_directly(0, grant), VoterResponse::Granted { .. }));
+    assert_matches!(sim.send_directly(0, grant), VoterResponse::Granted { .. });
     sim.advance(12 * ONE_WAY_DELAY);
     assert_eq!(sim.leaders(), [1]);
     let is_for_election =

@@ -1,6 +1,7 @@
 //! Two lists of voters in the simulator: candidates that have both, and the command, whose rounds take no
 //! time.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate_proto::{
@@ -147,7 +148,7 @@ impl Simulator {
             let term = GrantTerm::Adopt(HUGE_TERM);
             let grant =
                 Operation::Grant { ballot, ttl: TTL, seen: shown.seen, key_did_not_expire: true, term };
-            assert!(matches!(send_request(grant), VoterResponse::Granted { term: HUGE_TERM, .. }));
+            assert_matches!(send_request(grant), VoterResponse::Granted { term: HUGE_TERM, .. });
             send_request(Operation::Release { ballot });
         }
     }

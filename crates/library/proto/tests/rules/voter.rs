@@ -1,6 +1,8 @@
 //! A voter's rules (protocol.md §3) on the model, each with the planted bug that breaks it. `tests/` checks
 //! the same rules on real servers.
 
+use std::assert_matches;
+
 use quorate_fakes::{Caller, ModelReply, Server, VoterModel};
 use quorate_proto::{
     Ballot, Bug, GrantTerm, Instance, LeaseKey, Mutation, Observation, Operation, RecordVersion, Refusal,
@@ -108,7 +110,7 @@ fn repeated_grant_renews_lease() {
         fixture.grant(1, seen);
         let before = fixture.observe();
         fixture.advance(TTL / 2);
-        assert!(matches!(fixture.grant(1, seen), VoterResponse::Granted { .. }));
+        assert_matches!(fixture.grant(1, seen), VoterResponse::Granted { .. });
         let after = fixture.observe();
         after.seen.version > before.seen.version && after.key == LeaseKey::Holders { left: TTL }
     });
@@ -129,7 +131,7 @@ fn record_version_never_repeats() {
         let ballot = Ballot(1);
         let term = GrantTerm::Adopt(8);
         let adopt = Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term };
-        assert!(matches!(fixture.send_request(adopt), VoterResponse::Granted { .. }));
+        assert_matches!(fixture.send_request(adopt), VoterResponse::Granted { .. });
         fixture.voter.drop_keys();
         fixture.grant(3, watched) == VoterResponse::Refused(Refusal::Changed)
     });

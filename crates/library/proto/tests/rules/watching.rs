@@ -1,5 +1,6 @@
 //! Rules 1 and 2, and inert candidates.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use quorate_fakes::VoterModel;
@@ -241,7 +242,7 @@ fn observed_leader_term_is_highest_term_at_quorum() {
         let ballot = Ballot(7);
         let term = GrantTerm::Adopt(term);
         let grant = Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term };
-        assert!(matches!(sim.send_directly(voter, grant), VoterResponse::Granted { .. }));
+        assert_matches!(sim.send_directly(voter, grant), VoterResponse::Granted { .. });
     };
     hold(0, before + 9);
     hold(1, before + 9);

@@ -1,5 +1,7 @@
 //! YAML and JSON: what did not change keeps its bytes, and all keeps its meaning.
 
+use std::assert_matches;
+
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
@@ -94,7 +96,7 @@ fn lone_dash_in_flow_sequence_is_string() {
     let text = BILLING_MANIFEST.replace("[--queue, $(QUEUE)]", "[--access-logfile, -]");
     assert_eq!(remove(&inject_text(&text), &[], None).unwrap().manifests, text);
     let broken = inject("a: [-]\nb: c: d\n", &[], &settings());
-    assert!(matches!(broken, Err(Error::Syntax { line: 2, .. })), "{broken:?}");
+    assert_matches!(broken, Err(Error::Syntax { line: 2, .. }));
 }
 
 #[test]
@@ -134,7 +136,7 @@ fn invalid_manifest_error_has_line_but_no_content() {
     let doubling = (1..40).map(|level| format!("a{level}: &a{level} [*a{0}, *a{0}]", level - 1));
     let bomb = format!("a0: &a0 x\n{}", doubling.collect::<Vec<_>>().join("\n"));
     for hostile in [bomb, "[".repeat(100_000), "- ".repeat(100_000), "a: &a [*a]".into()] {
-        assert!(matches!(refusal(&hostile), Error::Syntax { .. }));
+        assert_matches!(refusal(&hostile), Error::Syntax { .. });
     }
 }
 

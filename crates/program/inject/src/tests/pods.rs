@@ -1,5 +1,7 @@
 //! The injector's pods are the filter's.
 
+use std::assert_matches;
+
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 use proptest::test_runner::RngSeed;
@@ -284,7 +286,7 @@ fn leader_readiness_warns_of_required_strategy() {
     let (pod, owners) = pod_of(&deployment(&json!({})));
     let warnings =
         admit(&pod, &owners, &Settings { readiness: Readiness::Leader, ..settings() }).unwrap().warnings;
-    assert!(matches!(&warnings[..], [only] if only.contains("maxUnavailable: 99%")), "{warnings:?}");
+    assert_matches!(&warnings[..], [only] if only.contains("maxUnavailable: 99%"), "{warnings:?}");
 }
 
 #[test]

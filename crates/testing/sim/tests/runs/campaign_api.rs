@@ -1,5 +1,7 @@
 //! What a program can ask while it leads, and while it waits.
 
+use std::assert_matches;
+
 use quorate_api::Error;
 use quorate_host::task;
 use quorate_proto::EndReason;
@@ -13,10 +15,7 @@ fn timed_out_and_pending_campaigns_report_leader() {
         let term = leadership.term();
         let mut second = election(&process, "second");
         let refused = second.campaign_within(SECOND).await.unwrap_err();
-        assert!(
-            matches!(&refused, Error::Locked { lock, holder: Some(holder) } if lock == NAME && holder.term == term),
-            "{refused}"
-        );
+        assert_matches!(&refused, Error::Locked { lock, holder: Some(holder) } if lock == NAME && holder.term == term);
 
         let observer = second.observer();
         let campaign = task::spawn(async move { second.campaign_within(TTL).await.unwrap().term() });

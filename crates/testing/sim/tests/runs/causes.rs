@@ -1,5 +1,7 @@
 //! The history says what ended a leadership.
 
+use std::assert_matches;
+
 use quorate_runtime::Cause;
 use quorate_sim::oracles::{Oracle, Verdict};
 
@@ -32,7 +34,7 @@ fn stall_is_the_cause_and_a_loop_delay_wherever_in_a_round_it_begins() {
             Fault::Stall(0).inject(world, 8 * SECOND);
         });
         let cause = history.stored_entries[0].cause();
-        assert!(matches!(cause, Some(Cause::Stall { ms: 7000..=8100, .. })), "{request}: {cause:?}");
+        assert_matches!(cause, Some(Cause::Stall { ms: 7000..=8100, .. }), "{request}: {cause:?}");
 
         let bucket = |limit: &str| {
             let prefix = format!("quorate_loop_delay_seconds_bucket{{election=\"orders\",le=\"{limit}\"}} ");

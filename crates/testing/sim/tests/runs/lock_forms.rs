@@ -1,5 +1,7 @@
 //! Locks with a longest hold, with several slots, and on several names.
 
+use std::assert_matches;
+
 use futures_util::future::join_all;
 use quorate_api::{Error, Lock};
 use quorate_host::{clock, task};
@@ -61,7 +63,7 @@ fn failed_lock_all_keeps_no_locks() {
         assert!(locks.get("e\u{301}").is_some() && locks.get("a").is_none());
 
         let refused = voters.lock_all(["b", "a"]).try_take().await.unwrap_err();
-        assert!(matches!(&refused, Error::Locked { lock, .. } if lock == "b"), "{refused}");
+        assert_matches!(&refused, Error::Locked { lock, .. } if lock == "b");
         assert_eq!(voters.lock("a").holder().await, Ok(None));
         voters.lock_all(["b", "a"]).wait(SECOND).take().await.unwrap_err();
         assert!(voters.lock("a").wait(100 * MS).take().await.is_ok());

@@ -1,5 +1,6 @@
 //! When a plain lock is taken, refused and lost.
 
+use std::assert_matches;
 use std::cell::Cell;
 
 use futures_util::future::join_all;
@@ -66,10 +67,7 @@ fn quorum_loss_names_missing_voters_and_ends_lock() {
         stall_majority(&process.world, NEVER);
         let refused =
             timeout(2 * SECOND, voters.lock("free").wait(SECOND).take()).await.unwrap().unwrap_err();
-        assert!(
-            matches!(&refused, Error::VotersMissing { missing, .. } if missing.keys().eq(["b", "c"])),
-            "{refused}"
-        );
+        assert_matches!(&refused, Error::VotersMissing { missing, .. } if missing.keys().eq(["b", "c"]));
         assert_eq!(held.lost().await, EndReason::Lapsed);
         assert!(held.remaining() > TTL / 5, "there is time to stop in");
         sleep(TTL * 36 / 100).await;
@@ -85,10 +83,7 @@ fn voter_within_timeout_is_not_reported_missing() {
             break_links(&process.world, links(None, voter), LinkFault::Reset, NEVER);
         }
         let refused = connect(&process).lock(NAME).wait(300 * MS).take().await.unwrap_err();
-        assert!(
-            matches!(&refused, Error::VotersMissing { missing, .. } if missing.keys().eq(["b", "c"])),
-            "{refused}"
-        );
+        assert_matches!(&refused, Error::VotersMissing { missing, .. } if missing.keys().eq(["b", "c"]));
     });
 }
 

@@ -1,5 +1,7 @@
 //! After `pause` has succeeded, no work runs.
 
+use std::assert_matches;
+
 use quorate_admin::pause::{self, PauseError, PauseOptions};
 use quorate_sim::oracles::{Oracle, Verdict};
 use quorate_sim::workloads::{config, work};
@@ -301,7 +303,7 @@ fn voter_that_missed_resume_does_not_restore_pause() {
 fn pause_fails_if_shorter_than_voter_join_time() {
     run(async |world| {
         let outcome = pause_for(world, 3 * SECOND, "migration").await;
-        assert!(matches!(outcome, Err(PauseError::VacancyUnproven)), "{outcome:?}");
+        assert_matches!(outcome, Err(PauseError::VacancyUnproven));
     });
 }
 
@@ -385,7 +387,7 @@ fn failed_pause_keeps_existing_pause() {
             (1..3).for_each(|voter| break_links(world, links(OPERATOR_HOST, voter), LinkFault::Reset, NEVER));
         };
         let (outcome, ()) = tokio::join!(pause_for(world, 2 * HOUR, "backup"), cutting);
-        assert!(matches!(outcome, Err(PauseError::NoQuorum(_))), "{outcome:?}");
+        assert_matches!(outcome, Err(PauseError::NoQuorum(_)));
         sleep(VOTER_JOIN_TIME).await;
         assert_eq!(holders(world), [0]);
     });

@@ -1,5 +1,7 @@
 //! Preferred candidates, and failback.
 
+use std::assert_matches;
+
 use quorate_sim::workloads::work;
 
 use super::*;
@@ -41,7 +43,7 @@ fn lower_priority_leads_only_without_higher_priority() {
         }
         leader.shutdown.cancel();
         sleep(2 * SECOND).await;
-        assert!(matches!(holders(world)[4..], [4 | 5]), "nobody waits for one that has said that it stops");
+        assert_matches!(holders(world)[4..], [4 | 5], "nobody waits for one that has said that it stops");
     });
 }
 

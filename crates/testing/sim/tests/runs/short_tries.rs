@@ -1,5 +1,6 @@
 //! Time passes while nobody watches: each try is a process of its own, as under cron.
 
+use std::assert_matches;
 use std::ops::Range;
 
 use futures_util::future::join_all;
@@ -83,7 +84,7 @@ fn retry_reports_new_retry_time_if_needed_voter_stays_silent() {
         sleep(try_once(world, ACCOUNTS[0], TTL).await.unwrap_err().retry_in.unwrap() + 100 * MS).await;
         break_links(world, links(TRY_HOST, 1), LinkFault::Partition, NEVER);
         let refused = try_once(world, ACCOUNTS[0], TTL).await.unwrap_err();
-        assert!(matches!(refused.error, Error::Undecided { holder: Some(_), .. }), "{refused}");
+        assert_matches!(refused.error, Error::Undecided { holder: Some(_), .. }, "{refused}");
         sleep(refused.retry_in.unwrap() + 100 * MS).await;
         try_once(world, ACCOUNTS[0], TTL).await.unwrap();
     });
@@ -304,7 +305,7 @@ fn lock_succeeds_once_voter_data_is_older_than_requested_ttl() {
         try_once(world, "short", TTL).await.unwrap_err();
         sleep(TTL + TTL / 20).await;
         let refused = try_once(world, "longest", 60 * TTL).await.unwrap_err();
-        assert!(matches!(refused.error, Error::VotersStarted { .. }), "{refused}");
+        assert_matches!(refused.error, Error::VotersStarted { .. }, "{refused}");
         try_once(world, "short", TTL).await.unwrap();
         sleep(2 * TTL + TTL / 10).await;
         try_once(world, "long", 3 * TTL).await.unwrap();

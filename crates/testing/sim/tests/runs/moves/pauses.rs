@@ -1,5 +1,7 @@
 //! `pause` reaches only the server to which the address leads, while candidates may still use the other one.
 
+use std::assert_matches;
+
 use quorate_admin::pause::{self, PauseError, PauseOptions};
 use quorate_sim::workloads::config;
 
@@ -29,7 +31,7 @@ fn pause_fails_while_holder_stays_on_old_server() {
                 pause::pause(&config(&process), options, HOUR, None, |_| Ok(())).await
             })
             .await;
-            assert!(matches!(result, Err(PauseError::Reserved(_))), "{result:?}");
+            assert_matches!(result, Err(PauseError::Reserved(_)));
             assert_eq!(workers(world), 1);
         });
     }
