@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use quorate_fakes::BallotNoteModel;
+use quorate_fakes::BallotStoreModel;
 use quorate_proto::{Ballot, ClockId, KnownVoter, MAX_VOTERS, Moment, Now, Randomness, Term, Timing, nanos};
 
 use crate::client::Client;
@@ -115,8 +115,8 @@ pub struct Host {
     pub work_running: bool,
     /// The ballot of the present attempt or leadership.
     pub ballot: Option<Ballot>,
-    /// The noted ballot, which outlives the process.
-    pub ballot_note: BallotNoteModel,
+    /// The stored ballot, which outlives the process.
+    pub ballot_store: BallotStoreModel,
     /// The ballot of an earlier process that this one releases.
     pub dead_ballot: Option<Ballot>,
     /// The present attempt.
@@ -169,7 +169,7 @@ impl Host {
             belief: None,
             work_running: false,
             ballot: None,
-            ballot_note: BallotNoteModel::default(),
+            ballot_store: BallotStoreModel::default(),
             dead_ballot: None,
             attempt: ObservedAttempt::default(),
             refused_since_ns: None,

@@ -142,7 +142,7 @@ impl Simulation {
         elected.belief =
             Some(BelievedLeadership { leadership, term, ballot: elected.ballot, until, until_ns });
         if let Some(ballot) = elected.ballot {
-            elected.ballot_note.on_elected(ballot);
+            elected.ballot_store.on_elected(ballot);
         }
         elected.work_running = true;
         elected.refused_since_ns = None;

@@ -1,4 +1,4 @@
-//! Restarted processes that release the ballot which their predecessor has noted (protocol.md §4.10).
+//! Restarted processes that release the ballot which their predecessor has stored (protocol.md §4.10).
 //!
 //! In the other simulations, and after some crashes in these, the lease of a crashed leader has to expire.
 
@@ -8,9 +8,9 @@ use super::{Fault, Scenario, Simulation, SimulationEvent, Trace};
 use crate::client::Protocol;
 use crate::rng::Rng;
 
-/// How many of 1000 simulations have notes.
+/// How many of 1000 simulations store ballots.
 const SIMULATIONS_PER_MILLE: u64 = 500;
-/// How many of 1000 notes are released there. The others are damaged, or their crash cannot be recorded.
+/// How many of 1000 ballots are released there. The others are damaged, or their crash cannot be recorded.
 const RELEASES_PER_MILLE: u64 = 800;
 
 impl Simulation {
@@ -20,10 +20,10 @@ impl Simulation {
         (is_mixed && rng.happens(SIMULATIONS_PER_MILLE)).then_some(rng)
     }
 
-    /// Lets a new process read the note. It releases before its first poll, or up to a TTL later.
-    pub(super) fn take_ballot_note(&mut self, host: usize) {
+    /// Lets a new process read the stored ballot. It releases before its first poll, or up to a TTL later.
+    pub(super) fn take_stored_ballot(&mut self, host: usize) {
         let started = &mut self.hosts[host];
-        let Some((ballot, rng)) = started.ballot_note.on_restart().zip(self.crash_releases.as_mut()) else {
+        let Some((ballot, rng)) = started.ballot_store.on_restart().zip(self.crash_releases.as_mut()) else {
             return;
         };
         if rng.happens(RELEASES_PER_MILLE) {

@@ -17,7 +17,7 @@ impl Simulation {
     /// Every other caller asks for all that is left. `request` is the instant of the call, and serves as a
     /// random number.
     pub(super) fn request_promise(&mut self, host: usize, client: &mut Client, request: u64, term: Term) {
-        self.hosts[host].ballot_note.on_promise(self.scenario.planted);
+        self.hosts[host].ballot_store.on_promise(self.scenario.planted);
         let leader = &self.hosts[host];
         let part = Duration::from_nanos(request % nanos(leader.ttl));
         let at_most = if request.count_ones().is_multiple_of(2) { Duration::MAX } else { part };

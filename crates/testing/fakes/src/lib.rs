@@ -8,10 +8,10 @@
 //! loses data. `renaming` corrects a wrong name, `sightings` remembers another voter's new data, and `trust` has
 //! what differs if the server is trusted. The conversion of records of format 1 is left to the script.
 //!
-//! [`deployment`] and [`BallotNoteModel`] are models of another kind: what Kubernetes does in a rollout, and
+//! [`deployment`] and [`BallotStoreModel`] are models of another kind: what Kubernetes does in a rollout, and
 //! what a leader leaves for the next process of its container.
 
-mod ballot_note;
+mod ballot_store;
 mod clearing;
 pub mod deployment;
 mod faults;
@@ -35,7 +35,7 @@ use quorate_proto::{
 use quorate_proto::{Bug, ListVersion, Mutation, TrustServers, VersionComparison};
 use quorate_proto::{MAX_TTL, observer_wait};
 
-pub use self::ballot_note::BallotNoteModel;
+pub use self::ballot_store::BallotStoreModel;
 use self::lease_key::StoredKey;
 use self::marks::{Marks, RecordMarks};
 use self::renaming::IdlePeriod;

@@ -53,7 +53,7 @@ pub struct History {
     pub stored_entries: Vec<HistoryEntry>,
     /// The text of the last scrape, by the number of the host.
     pub last_metrics: BTreeMap<usize, String>,
-    /// The restarts that have found a noted ballot.
+    /// The restarts that have found a stored ballot.
     pub crash_restarts: Vec<CrashRestart>,
     /// When a rollout has deleted a pod, by the number of their process.
     pub(crate) replaced: BTreeMap<usize, Duration>,
@@ -224,7 +224,7 @@ pub(crate) struct Exit {
     pub(crate) has_late_task: bool,
 }
 
-/// A restarted container has found the noted ballot of an earlier process.
+/// A restarted container has found the stored ballot of an earlier process.
 #[derive(Clone, Copy, Debug)]
 pub struct CrashRestart {
     pub(crate) at: Duration,

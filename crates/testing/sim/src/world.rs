@@ -54,8 +54,8 @@ pub struct World {
     pub(crate) repaired: CancellationToken,
     /// They outlive their processes.
     pub(crate) files: Mutex<BTreeMap<PathBuf, Vec<u8>>>,
-    /// The noted ballot of each pod, with the number of the process that wrote it.
-    pub(crate) ballot_notes: Mutex<BTreeMap<String, (usize, StoredBallot)>>,
+    /// The stored ballot of each pod, with the number of the process that wrote it.
+    pub(crate) stored_ballots: Mutex<BTreeMap<String, (usize, StoredBallot)>>,
     hosts: Vec<Host>,
     /// Those that run, by their number.
     processes: Mutex<BTreeMap<usize, Arc<Process>>>,
@@ -95,7 +95,7 @@ impl World {
             repaired: CancellationToken::new(),
             grants: Mutex::new(GrantTracker::new()),
             files: Mutex::default(),
-            ballot_notes: Mutex::default(),
+            stored_ballots: Mutex::default(),
             processes: Mutex::default(),
             history: Mutex::new(History {
                 present_voters: 0..voters,

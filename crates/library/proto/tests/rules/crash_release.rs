@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_fakes::BallotNoteModel;
+use quorate_fakes::BallotStoreModel;
 use quorate_proto::{Ballot, Bug, Event, Mutation, Operation};
 
 use super::assert_only_without_bug;
@@ -90,7 +90,7 @@ fn dead_ballot_release_leaves_later_leader_alone() {
 fn promised_time_survives_restart_of_crashed_leader() {
     assert_only_without_bug(Bug::StoredBallotSurvivesPromise, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
-        let mut store = BallotNoteModel::default();
+        let mut store = BallotStoreModel::default();
         store.on_elected(holder(&mut sim));
         store.on_promise(sim.settings().planted);
         let promised = promise(&mut sim, TTL / 2).unwrap();

@@ -1,6 +1,6 @@
-//! The note of a ballot in a pod's state directory, which outlives the pod's containers.
+//! A ballot in a pod's state directory, which outlives the pod's containers.
 //!
-//! A killed process stops at once with all its work, and its container restarts only then. So each note proves
+//! A killed process stops at once with all its work, and its container restarts only then. So each ballot proves
 //! a death, and the locks of the real file are left to the tests of `exec`.
 
 use std::io;
@@ -14,7 +14,7 @@ use crate::history::CrashRestart;
 use crate::process::Process;
 use crate::time;
 
-/// One process's access to the note of its pod.
+/// One process's access to the stored ballot of its pod.
 pub(super) struct MemoryBallotStore {
     process: Arc<Process>,
     pod: String,
@@ -34,22 +34,22 @@ impl MemoryBallotStore {
 impl BallotStore for MemoryBallotStore {
     fn take(&mut self) -> Option<StoredBallot> {
         let Process { world, number, host, .. } = &*self.process;
-        let (dead_process, noted) = world.ballot_notes.lock().unwrap().remove(&self.pod)?;
+        let (dead_process, stored) = world.stored_ballots.lock().unwrap().remove(&self.pod)?;
         let mut history = world.history();
         assert!(history.exits.contains_key(&dead_process), "{} has two containers", self.pod);
         let restart = CrashRestart { at: time::now(), process: *number, host: host.number, dead_process };
         history.crash_restarts.push(restart);
-        Some(noted)
+        Some(stored)
     }
 
-    fn write(&mut self, noted: &StoredBallot) -> io::Result<()> {
+    fn write(&mut self, stored: &StoredBallot) -> io::Result<()> {
         let Process { world, number, .. } = &*self.process;
-        world.ballot_notes.lock().unwrap().insert(self.pod.clone(), (*number, *noted));
+        world.stored_ballots.lock().unwrap().insert(self.pod.clone(), (*number, *stored));
         Ok(())
     }
 
     fn erase(&mut self) -> io::Result<()> {
-        self.process.world.ballot_notes.lock().unwrap().remove(&self.pod);
+        self.process.world.stored_ballots.lock().unwrap().remove(&self.pod);
         Ok(())
     }
 }

@@ -46,7 +46,7 @@ pub(super) async fn end_processes(world: &World) -> Result<(), Unmet> {
     Demand::NothingLeft.require(is_free, || format!("so many voters have each lease: {leases:?}"))
 }
 
-/// After [`end_processes`]: no task, no noted ballot and no key remains, apart from the memory and the history.
+/// After [`end_processes`]: no task, no stored ballot and no key remains, apart from the memory and the history.
 pub(super) async fn check(world: &World, recovered_at: Duration) -> Result<(), Unmet> {
     sleep(TTLS_TO_EXPIRY * world.ttl().max(TTL)).await;
     let running: Vec<_> = world.processes().iter().map(|process| process.number).collect();
@@ -63,9 +63,9 @@ pub(super) async fn check(world: &World, recovered_at: Duration) -> Result<(), U
     let leak = history.leaked_tasks.iter().find(|&(process, &tasks)| tasks > 0 && has_ended_since(process));
     Demand::NothingLeft.require(leak.is_none(), || format!("a process and its tasks: {leak:?}"))?;
 
-    let notes = world.ballot_notes.lock().unwrap();
-    let pod = notes.iter().find(|(_, (process, _))| has_ended_since(process)).map(|(pod, _)| pod);
-    Demand::NothingLeft.require(pod.is_none(), || format!("{pod:?} has a noted ballot"))
+    let stored = world.stored_ballots.lock().unwrap();
+    let pod = stored.iter().find(|(_, (process, _))| has_ended_since(process)).map(|(pod, _)| pod);
+    Demand::NothingLeft.require(pod.is_none(), || format!("{pod:?} has a stored ballot"))
 }
 
 fn require_no_keys(world: &World, is_leftover: impl Fn(&str) -> bool) -> Result<(), Unmet> {
