@@ -188,3 +188,14 @@ fn connection_stays_open_between_default_ttl_polls() {
     connection.read_to_string(&mut responses).unwrap();
     assert_eq!(responses.matches("HTTP/1.1 ").count(), 2, "{responses}");
 }
+
+#[test]
+fn watch_refuses_more_time_than_shortest_election_can_promise() {
+    let voters = Voters::warmed_up(1, TTL);
+    let a = Host::new("a", &voters, TTL);
+    let _lease = a.take(&json!({ "name": "orders", "ttlMs": 20_000 }));
+
+    // The agent's own stop grace is 9 s.
+    let refused = a.send_request("GET", "/watch?forMs=8000", &[], b"");
+    assert!(refused.code == 400 && refused.text.contains("from 0 to 6000"), "{}", refused.text);
+}

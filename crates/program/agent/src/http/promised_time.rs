@@ -1,12 +1,14 @@
 //! The time that a yes promises: `forMs` in a request, and the headers of the response.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderName, StatusCode};
 use axum::response::{IntoResponseParts, ResponseParts};
 use quorate_proto::Term;
 use quorate_runtime::CandidateInfo;
+use quorate_steering::ElectionEntry;
 use url::form_urlencoded;
 
 use super::Endpoints;
@@ -48,8 +50,12 @@ impl Endpoints {
     pub(super) fn time_to_promise(
         &self,
         query: Option<&str>,
-        info: &CandidateInfo,
+        entries: &[Arc<ElectionEntry>],
     ) -> Result<Duration, ErrorResponse> {
+        // The elections of an agent differ in their TTLs.
+        let infos = entries.iter().map(|entry| entry.handle.candidate_info());
+        let info =
+            infos.min_by_key(|info| info.margins.stop_grace).unwrap_or(self.directory.candidate_info());
         let default = if self.is_sidecar { default_promise(info) } else { Duration::ZERO };
         Ok(requested_gate_time(query, info)?.unwrap_or(default))
     }
