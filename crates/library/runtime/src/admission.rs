@@ -119,12 +119,12 @@ impl Admission {
     #[must_use]
     pub fn load(&self) -> Load {
         let queue = self.0.dispatchers.lock().current_queue();
-        self.policy().load(queue)
+        self.0.policy.lock().load(queue)
     }
 
     /// Counts a request that was refused because of the load.
     pub fn record_refusal(&self) {
-        self.policy().counts.refused += 1;
+        self.0.policy.lock().counts.refused += 1;
     }
 
     /// Whether `other` is a clone of this admission control.
@@ -142,7 +142,7 @@ impl Admission {
 
     /// Returns a permit if one is free and nobody is waiting.
     pub(crate) fn try_permit(&self) -> Option<Permit> {
-        let period = self.policy().try_permit()?;
+        let period = self.0.policy.lock().try_permit()?;
         Some(self.permit(period))
     }
 
@@ -175,7 +175,7 @@ impl Admission {
 
     fn enqueue(&self, waiter_guard: WaiterGuard, kind: WaiterKind) -> QueuedPermit {
         let (waiter, permit) = oneshot::channel();
-        let mut policy = self.policy();
+        let mut policy = self.0.policy.lock();
         policy.wait_for_permit(kind, waiter);
         self.admit_waiters(policy);
         QueuedPermit { permit, _waiter_guard: waiter_guard }
@@ -193,15 +193,11 @@ impl Admission {
     fn permit(&self, period: u64) -> Permit {
         Permit { admission: self.clone(), period, sample: None }
     }
-
-    fn policy(&self) -> MutexGuard<'_, Policy> {
-        self.0.policy.lock()
-    }
 }
 
 impl Drop for Permit {
     fn drop(&mut self) {
-        let mut policy = self.admission.policy();
+        let mut policy = self.admission.0.policy.lock();
         policy.return_permit();
         if let Some(sample) = self.sample {
             policy.record_response(clock::now().at, self.period, sample);
@@ -224,7 +220,7 @@ impl Future for QueuedPermit {
 
 impl WaiterGuard {
     fn new(admission: &Admission) -> Self {
-        let counts = &mut admission.policy().counts;
+        let counts = &mut admission.0.policy.lock().counts;
         counts.queued += 1;
         counts.total_queued += 1;
         Self(admission.clone())
@@ -233,7 +229,7 @@ impl WaiterGuard {
 
 impl Drop for WaiterGuard {
     fn drop(&mut self) {
-        self.0.policy().counts.queued -= 1;
+        self.0.0.policy.lock().counts.queued -= 1;
     }
 }
 

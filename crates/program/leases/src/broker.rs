@@ -6,7 +6,7 @@
 //! behind.
 
 use std::collections::HashMap;
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_api::hosting::{self, Host, LeadershipView};
@@ -131,7 +131,7 @@ impl Leases {
     }
 
     pub(super) fn find(&self, id: LeaseId) -> Option<Arc<HeldLease>> {
-        self.0.table().by_id.get(&id).cloned()
+        self.0.table.lock().by_id.get(&id).cloned()
     }
 
     /// Waits for a lease. `received_at` is the arrival time of the request. Dropping the future cancels the
@@ -271,7 +271,7 @@ impl Shared {
             let won = self.win_and_warn_of_conflicts(lease_request, ttl, wait).await?;
             // Do not grant the lease while another client of this agent has it. The voters may have lost that
             // client's lease, but the client may still work until its promised deadline.
-            let earlier = self.table().by_name.get(won.leadership.election()).cloned();
+            let earlier = self.table.lock().by_name.get(won.leadership.election()).cloned();
             if let Some((held, promise)) = self.create_lease(id, &won, lease_request, received_at)
                 && earlier.is_none()
             {
@@ -384,7 +384,7 @@ impl Shared {
         kind: LeaseKind,
         permit: OwnedSemaphorePermit,
     ) {
-        let mut table = self.table();
+        let mut table = self.table.lock();
         table.by_id.insert(held.id, Arc::clone(held));
         table.by_name.insert(held.name.clone(), Arc::clone(held));
 
@@ -419,7 +419,7 @@ impl Shared {
     }
 
     fn unregister(&self, held: &HeldLease) {
-        let mut table = self.table();
+        let mut table = self.table.lock();
         table.by_id.remove(&held.id);
         table.by_name.remove(&held.name);
     }
@@ -436,10 +436,6 @@ impl Shared {
             self.metrics.failed(kind, LeaseFailure::Expired);
             tracing::warn!(%election, term, reason, "a client did not release its lease before the promised end");
         }
-    }
-
-    fn table(&self) -> MutexGuard<'_, HeldLeaseTable> {
-        self.table.lock()
     }
 }
 

@@ -6,7 +6,6 @@
 //! [`MAX_USED_IDS`] ids.
 
 use std::collections::{HashMap, HashSet, VecDeque};
-use std::sync::MutexGuard;
 
 use quorate_host::sync::Mutex;
 use tokio_util::sync::CancellationToken;
@@ -38,7 +37,7 @@ pub(super) struct PendingRequest<'a> {
 impl ClientChosenIds {
     /// Registers a pending request. Returns `None` if an earlier request or `DELETE` has used this ID.
     pub(super) fn open(&self, id: LeaseId) -> Option<PendingRequest<'_>> {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         if state.open.contains_key(&id) || !state.mark_used(id) {
             return None;
         }
@@ -49,15 +48,11 @@ impl ClientChosenIds {
 
     /// Ends the request with this id, now or when it arrives.
     pub(super) fn delete(&self, id: LeaseId) {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         state.mark_used(id);
         if let Some(deleted) = state.open.get(&id) {
             deleted.cancel();
         }
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock()
     }
 }
 
@@ -88,7 +83,7 @@ impl PendingRequest<'_> {
 
 impl Drop for PendingRequest<'_> {
     fn drop(&mut self) {
-        self.ids.state().open.remove(&self.id);
+        self.ids.0.lock().open.remove(&self.id);
     }
 }
 
@@ -107,7 +102,7 @@ mod tests {
         for _ in 0..MAX_USED_IDS {
             ids.delete(LeaseId::new().unwrap());
         }
-        assert_eq!(ids.state().used.len(), MAX_USED_IDS);
+        assert_eq!(ids.0.lock().used.len(), MAX_USED_IDS);
         assert!(ids.open(ended).is_some() && ids.open(waiting).is_none());
     }
 

@@ -6,7 +6,7 @@
 //! timer that is late only delays the release. A heartbeat and a check of the limit both read the clocks under
 //! one mutex, so a limit that anybody has seen pass is never renewed.
 
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_host::{clock, task};
@@ -66,7 +66,7 @@ impl Leadership {
     /// A heartbeat sends no request. It also counts while the work is stopping, so a long shutdown can keep
     /// the lease. It has no effect once the timeout has passed, without a timeout, or on a lock.
     pub fn heartbeat(&self) {
-        let mut locked = self.guard.inner.lock_limit();
+        let mut locked = self.guard.inner.limit.lock();
         let now = clock::now().at;
         if let Some(limit) = &mut *locked
             && limit.kind == LimitKind::HeartbeatTimeout
@@ -96,7 +96,7 @@ impl Leadership {
             let margins = inner.handle.candidate_info().margins;
             let grace = margins.stop_grace + margins.fence_margin;
             let soft = clock::now().at.plus(length);
-            *inner.lock_limit() = Some(HoldLimit { term, kind, length, grace, soft, has_passed: false });
+            *inner.limit.lock() = Some(HoldLimit { term, kind, length, grace, soft, has_passed: false });
             // A campaign may be awaited on another executor.
             let _inside = inner.runtime.enter();
             AbortOnDropHandle::new(task::spawn(
@@ -107,14 +107,10 @@ impl Leadership {
 }
 
 impl SharedElection {
-    fn lock_limit(&self) -> MutexGuard<'_, Option<HoldLimit>> {
-        self.limit.lock()
-    }
-
     /// Returns the limit of `term`, if the term has one and the program has its leadership. Tells the work to
     /// stop if the limit has passed.
     pub(super) fn check_limit(&self, term: Term) -> Option<HoldLimit> {
-        let mut locked = self.lock_limit();
+        let mut locked = self.limit.lock();
         let limit = locked.as_mut().filter(|limit| limit.term == term)?;
         let now = clock::now().at;
         if limit.has_passed || now.is_before(limit.soft) {
@@ -164,7 +160,7 @@ impl SharedElection {
     pub(super) fn remove_limit(&self, term: Term) -> Option<HoldLimit> {
         // The work may have kept the timer from running.
         self.check_limit(term)?;
-        let limit = self.lock_limit().take()?;
+        let limit = self.limit.lock().take()?;
         if limit.has_passed {
             self.handle.report(WorkEvent::Returned);
         }

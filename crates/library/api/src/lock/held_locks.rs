@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 use std::pin::Pin;
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 use std::thread::{self, ThreadId};
 use std::time::Duration;
 
@@ -53,17 +53,13 @@ enum LockOwner {
 
 impl HeldLocks {
     pub(super) fn is_any_held_by_caller(&self) -> bool {
-        self.entries().counts.contains_key(&LockOwner::current())
-    }
-
-    fn entries(&self) -> MutexGuard<'_, Entries> {
-        self.0.lock()
+        self.0.lock().counts.contains_key(&LockOwner::current())
     }
 }
 
 impl Drop for HeldLock {
     fn drop(&mut self) {
-        let mut entries = self.all.entries();
+        let mut entries = self.all.0.lock();
         // Compare the terms: after losing the lock, the program may have taken the name again.
         if entries.by_name.get(&self.key).is_some_and(|(_, term)| *term == self.term) {
             entries.by_name.remove(&self.key);
@@ -86,7 +82,7 @@ impl LockBuilder {
         let all = Arc::clone(&self.voters.held);
         let owner = LockOwner::current();
         let term = leadership.term();
-        let mut entries = self.voters.held.entries();
+        let mut entries = self.voters.held.0.lock();
         entries.by_name.insert(key.clone(), (owner, term));
         *entries.counts.entry(owner).or_default() += 1;
         HeldLock { all, key, owner, term }
@@ -121,7 +117,7 @@ impl LockBuilder {
     fn own_terms(&self) -> Option<Vec<Term>> {
         let name = self.candidate.lock_name().ok()?;
         let owner = LockOwner::current();
-        let entries = self.voters.held.entries();
+        let entries = self.voters.held.0.lock();
         let own_term = |slot| {
             let key = (self.candidate.prefix().to_owned(), quorate_redis::slot_name(&name, slot));
             entries.by_name.get(&key).filter(|(by, _)| *by == owner).map(|(_, term)| *term)

@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 use std::pin::pin;
-use std::sync::{Arc, MutexGuard, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -45,7 +45,7 @@ struct Waiter<'a> {
 
 impl LocalQueues {
     pub(super) fn has_waiters(&self, key: &LocalQueueKey) -> bool {
-        self.all().contains_key(key)
+        self.0.lock().contains_key(key)
     }
 
     /// Waits for the earlier waiters of this program, and then campaigns with the candidate that `start`
@@ -99,20 +99,16 @@ impl LocalQueues {
     }
 
     fn enter(&self, key: LocalQueueKey) -> (Waiter<'_>, Arc<tokio::sync::Mutex<()>>) {
-        let mut all = self.all();
+        let mut all = self.0.lock();
         let queue = all.entry(key.clone()).or_default();
         queue.waiters += 1;
         (Waiter { local_queues: self, key }, Arc::clone(&queue.head_lock))
-    }
-
-    fn all(&self) -> MutexGuard<'_, HashMap<LocalQueueKey, LocalQueue>> {
-        self.0.lock()
     }
 }
 
 impl Waiter<'_> {
     fn with_queue<T: Default>(&self, action: impl FnOnce(&mut LocalQueue) -> T) -> T {
-        self.local_queues.all().get_mut(&self.key).map_or_default(action)
+        self.local_queues.0.lock().get_mut(&self.key).map_or_default(action)
     }
 
     /// Why this waiter has not got the lock, according to the first waiter's candidate. A candidate that has
@@ -142,7 +138,7 @@ fn with_waited(mut refused: NotAcquired, own: Duration) -> NotAcquired {
 
 impl Drop for Waiter<'_> {
     fn drop(&mut self) {
-        let mut all = self.local_queues.all();
+        let mut all = self.local_queues.0.lock();
         let is_empty = all.get_mut(&self.key).is_some_and(|queue| {
             queue.waiters -= 1;
             queue.waiters == 0

@@ -7,7 +7,6 @@
 
 use std::collections::HashSet;
 use std::convert::Infallible;
-use std::sync::MutexGuard;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures_util::future::{join, join_all};
@@ -42,13 +41,9 @@ struct WatchGuard<'a> {
 impl WatchedLockNames {
     /// Registers each of `names` that no other task watches, until the returned guard is dropped.
     fn enter<'a>(&'a self, prefix: &'a str, names: &[String]) -> WatchGuard<'a> {
-        let mut entries = self.entries();
+        let mut entries = self.0.lock();
         let is_new = |name: &&String| entries.insert((prefix.to_owned(), (*name).clone()));
         WatchGuard { all: self, prefix, names: names.iter().filter(is_new).cloned().collect() }
-    }
-
-    fn entries(&self) -> MutexGuard<'_, HashSet<(String, String)>> {
-        self.0.lock()
     }
 }
 
@@ -108,7 +103,7 @@ impl<'a> UpcomingLockWatcher<'a> {
 
 impl Drop for WatchGuard<'_> {
     fn drop(&mut self) {
-        let mut entries = self.all.entries();
+        let mut entries = self.all.0.lock();
         for name in self.names.drain(..) {
             entries.remove(&(self.prefix.to_owned(), name));
         }

@@ -83,7 +83,8 @@ impl Dispatchers {
 impl Dispatcher {
     pub(crate) fn enqueue(self: &Arc<Self>, due: RenewalSchedule) -> RenewalTicket {
         let state = Arc::<RenewalState>::default();
-        let (position, is_first) = self.admission.policy().add_renewal(self.queue, due, Arc::clone(&state));
+        let (position, is_first) =
+            self.admission.0.policy.lock().add_renewal(self.queue, due, Arc::clone(&state));
         if is_first {
             self.head_changed.notify_one();
         }
@@ -94,7 +95,7 @@ impl Dispatcher {
 impl Drop for Dispatcher {
     fn drop(&mut self) {
         self.task.abort();
-        self.admission.policy().remove_queue(self.queue);
+        self.admission.0.policy.lock().remove_queue(self.queue);
     }
 }
 
@@ -120,7 +121,7 @@ impl RenewalTicket {
 
 impl Drop for RenewalTicket {
     fn drop(&mut self) {
-        self.dispatcher.admission.policy().end_renewal(self.dispatcher.queue, self.position);
+        self.dispatcher.admission.0.policy.lock().end_renewal(self.dispatcher.queue, self.position);
     }
 }
 
@@ -129,7 +130,7 @@ async fn dispatch(admission: Admission, queue: QueueId, head_changed: Arc<Notify
     loop {
         let used = cpu_time.lap();
         let now = clock::now().at;
-        let step = admission.policy().poll_renewals(queue, now, used);
+        let step = admission.0.policy.lock().poll_renewals(queue, now, used);
 
         match step {
             Step::Run(batch) => {

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 use std::hash::BuildHasher;
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 
 use quorate_host::random::KeyedHasher;
 use quorate_host::sync::Mutex;
@@ -60,7 +60,7 @@ impl RequestLimiter {
         let Shared { max, max_per_name, .. } = *self.0;
         let name = self.0.hasher.hash_one(name);
         let count = count.min(max_per_name);
-        let mut counts = self.counts();
+        let mut counts = self.0.counts.lock();
         let per_name = counts.per_name.get(&name).copied().unwrap_or_default() + count;
         if counts.all + count > max || per_name > max_per_name {
             return Err(if counts.all + count > max {
@@ -73,15 +73,11 @@ impl RequestLimiter {
         counts.per_name.insert(name, per_name);
         Ok(RequestReservation { request_limiter: self.clone(), name, count })
     }
-
-    fn counts(&self) -> MutexGuard<'_, Counts> {
-        self.0.counts.lock()
-    }
 }
 
 impl Drop for RequestReservation {
     fn drop(&mut self) {
-        let mut counts = self.request_limiter.counts();
+        let mut counts = self.request_limiter.0.counts.lock();
         counts.all -= self.count;
         let left = counts.per_name.remove(&self.name).unwrap_or(self.count) - self.count;
         if left > 0 {

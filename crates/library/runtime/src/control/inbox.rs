@@ -4,7 +4,7 @@
 //! the rest of the driver, and would all be polled at every wakeup.
 
 use std::future::poll_fn;
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
@@ -76,7 +76,7 @@ impl Inbox {
     }
 
     pub(crate) fn desired(&self) -> DesiredState {
-        self.state().desired
+        self.0.lock().desired
     }
 
     /// Updates the desired state, and wakes the task even if nothing has changed.
@@ -85,7 +85,7 @@ impl Inbox {
     }
 
     pub(crate) fn absence(&self) -> Option<Absence> {
-        self.state().absence
+        self.0.lock().absence
     }
 
     pub(crate) fn set_absence(&self, absence: Option<Absence>) {
@@ -98,29 +98,29 @@ impl Inbox {
 
     /// Sets `desired.defer` without waking the task. The task applies the value before its next event.
     pub(crate) fn set_defer_without_wake(&self, by: Duration) {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         state.has_defer_update |= std::mem::replace(&mut state.desired.defer, by) != by;
     }
 
     /// Forgets the requests to end earlier leaderships.
     pub(crate) fn clear_resigned_term(&self) {
-        self.state().desired.resign_through_term = 0;
+        self.0.lock().desired.resign_through_term = 0;
     }
 
     pub(crate) fn repeats_campaigns(&self) -> bool {
-        self.state().repeats_campaigns
+        self.0.lock().repeats_campaigns
     }
 
     pub(crate) fn set_repeats_campaigns(&self, repeats: bool) {
-        self.state().repeats_campaigns = repeats;
+        self.0.lock().repeats_campaigns = repeats;
     }
 
     pub(crate) fn expects_release(&self) -> bool {
-        self.state().expects_release
+        self.0.lock().expects_release
     }
 
     pub(crate) fn expect_release(&self) {
-        self.state().expects_release = true;
+        self.0.lock().expects_release = true;
     }
 
     pub(crate) fn add_resignation(&self, resignation: Resignation) {
@@ -141,11 +141,11 @@ impl Inbox {
     }
 
     pub(crate) fn take_verify_requests(&self) -> Vec<VerifyRequest> {
-        std::mem::take(&mut self.state().callers)
+        std::mem::take(&mut self.0.lock().callers)
     }
 
     fn post(&self, change: impl FnOnce(&mut InboxState)) {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         change(&mut state);
         state.has_update = true;
         let task = state.task.take();
@@ -154,35 +154,31 @@ impl Inbox {
             task.wake();
         }
     }
-
-    fn state(&self) -> MutexGuard<'_, InboxState> {
-        self.0.lock()
-    }
 }
 
 impl InboxReader {
     /// Returns the desired state and marks it as seen, so that [`Self::changed`] waits for the next update.
     pub(crate) fn take_desired(&self) -> DesiredState {
-        let mut state = self.0.state();
+        let mut state = self.0.0.lock();
         state.has_update = false;
         state.effective()
     }
 
     /// Returns `desired.defer` if [`Inbox::set_defer_without_wake`] has changed it since the last call.
     pub(crate) fn take_defer_update(&self) -> Option<Duration> {
-        let mut state = self.0.state();
+        let mut state = self.0.0.lock();
         std::mem::take(&mut state.has_defer_update).then_some(state.desired.defer)
     }
 
     pub(crate) fn take_resignations(&self) -> Vec<Resignation> {
-        std::mem::take(&mut self.0.state().resignations)
+        std::mem::take(&mut self.0.0.lock().resignations)
     }
 
     /// Waits until any request has been posted, and returns the desired state. Cancel-safe.
     pub(crate) fn changed(&self) -> impl Future<Output = DesiredState> {
         // Cooperative, so that a flood of posts cannot keep other tasks from running.
         cooperative(poll_fn(|context| {
-            let mut state = self.0.state();
+            let mut state = self.0.0.lock();
             if std::mem::take(&mut state.has_update) {
                 return Poll::Ready(state.effective());
             }
@@ -196,7 +192,7 @@ impl InboxReader {
 
 impl Drop for InboxReader {
     fn drop(&mut self) {
-        let mut state = self.0.state();
+        let mut state = self.0.0.lock();
         state.is_closed = true;
         // Drop the waker and the callers after unlocking, because dropping them may wake or free a task.
         let abandoned = (state.task.take(), std::mem::take(&mut state.callers));
