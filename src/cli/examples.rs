@@ -128,7 +128,8 @@ fn quorate_call(words: &[String]) -> Option<&[String]> {
     let in_pod = words.iter().position(|word| word == "/opt/quorate/quorate");
     let (before, call) = words.split_at(in_pod.or(start)?);
     let is_program = before.last().is_none_or(|word| BEFORE_PROGRAM.contains(&word.as_str()));
-    (is_program && call.len() > 1).then_some(call)
+    // A shell function passes its arguments on.
+    (is_program && call.get(1).is_some_and(|word| word != "$@")).then_some(call)
 }
 
 #[test]

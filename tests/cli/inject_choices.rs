@@ -95,7 +95,7 @@ fn service_to_idle_standbys_is_refused_until_routing_is_chosen() {
     let message = refusal(&input, &[]);
     for part in [
         "deployment/web: service/web would send requests to standbys",
-        "--traffic all keeps the output",
+        "--traffic all leaves the Service as it is",
         "needs its label first: `kubectl label pod LEADER -n shop quorate.dev/role=leader`",
     ] {
         assert!(message.contains(part), "{message}");

@@ -25,7 +25,7 @@ fn table_of_contents_lists_every_page() {
 
 #[test]
 fn every_output_example_is_tested() {
-    let tests = read_files(&["tests", "python/tests"]);
+    let tests = read_files(&["tests", "python/tests", "go/manual_test.go"]);
 
     let mut found = 0;
     for (path, text) in pages().iter().filter(|(path, _)| is_in_manual(path) || *path == "README.md") {
@@ -40,7 +40,8 @@ fn every_output_example_is_tested() {
                 let marker =
                     lines[index - 1].strip_prefix("<!-- output: ").and_then(|rest| rest.strip_suffix(" -->"));
                 assert!(marker.is_some(), "{name}:{}: output without <!-- output: NAME -->", index + 1);
-                let call = format!("(\"{name}\", \"{}\"", marker.unwrap());
+                let page = if name == "libraries/go.md" { "t, page".to_owned() } else { format!("{name:?}") };
+                let call = format!("({page}, {:?}", marker.unwrap());
                 let is_compared = |(path, test): (&std::path::PathBuf, &String)| {
                     !path.starts_with("tests/documents") && test.contains(&call)
                 };
