@@ -76,7 +76,7 @@ fn merge_equal_findings(findings: &[Finding]) -> Vec<(&Finding, Vec<&str>)> {
 fn format_finding(finding: &Finding, voters: &[&str], colour_mode: ColourMode) -> String {
     let Finding { severity, voter: _, topic: _, what, why, remedy } = finding;
     let names = if voters.is_empty() { String::new() } else { format!("{}: ", voters.join(", ")) };
-    let word = format!("{:<8}", severity.as_str());
+    let word = format!("{:<8}", severity.word());
     // Escape the finding, which may contain text from servers and records.
     let what = printable_untruncated(what);
     format!(

@@ -3,9 +3,9 @@
 /// Declares an enum from rows `Value = "word"`, with a list of all values and their words.
 #[macro_export]
 macro_rules! words {
-    ($(#[$info:meta])* pub enum $name:ident { $($(#[$meaning:meta])* $value:ident = $word:literal,)* }) => {
+    ($(#[$info:meta])* $vis:vis enum $name:ident { $($(#[$meaning:meta])* $value:ident = $word:literal,)* }) => {
         $(#[$info])*
-        pub enum $name {
+        $vis enum $name {
             $($(#[$meaning])* $value,)*
         }
 

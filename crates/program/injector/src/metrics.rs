@@ -1,25 +1,18 @@
 //! The injector's series for Prometheus. docs/reference/webhook.md lists them.
 
 use prometheus::{IntCounterVec, IntGaugeVec, Opts, Registry, TextEncoder};
+use quorate_proto::words;
 
 /// The label for a pod's namespace. Prometheus already sets `namespace` to the injector's own namespace.
 const NAMESPACE_LABEL: &str = "pod_namespace";
 
-#[derive(Clone, Copy)]
-pub(crate) enum Outcome {
-    Injected,
-    /// The pod had a candidate already.
-    Unchanged,
-    Refused,
-}
-
-impl Outcome {
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Injected => "injected",
-            Self::Unchanged => "unchanged",
-            Self::Refused => "refused",
-        }
+words! {
+    #[derive(Clone, Copy)]
+    pub(crate) enum Outcome {
+        Injected = "injected",
+        /// The pod had a candidate already.
+        Unchanged = "unchanged",
+        Refused = "refused",
     }
 }
 
@@ -55,14 +48,14 @@ impl Metrics {
         metrics.registry.register(Box::new(metrics.pods_without_candidate.clone()))?;
         metrics.registry.register(Box::new(metrics.pods_listed.clone()))?;
         // Export each counter at 0, or `increase` would miss the first review.
-        for outcome in [Outcome::Injected, Outcome::Unchanged, Outcome::Refused] {
-            metrics.reviews.with_label_values(&[outcome.as_str()]).reset();
+        for outcome in Outcome::ALL {
+            metrics.reviews.with_label_values(&[outcome.word()]).reset();
         }
         Ok(metrics)
     }
 
     pub(crate) fn count(&self, outcome: Outcome) {
-        self.reviews.with_label_values(&[outcome.as_str()]).inc();
+        self.reviews.with_label_values(&[outcome.word()]).inc();
     }
 
     pub(crate) fn text(&self) -> prometheus::Result<String> {

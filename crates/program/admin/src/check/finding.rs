@@ -1,29 +1,20 @@
 //! A finding of `quorate check`: what was found, why it matters, and what to do.
 
+use quorate_proto::words;
 use serde::Serialize;
 
-/// The severity of a finding. The worst finding decides the exit code.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub enum Severity {
-    /// Worth knowing; nothing is wrong.
-    #[serde(rename = "note")]
-    Remark,
-    /// An election works, but worse than it could.
-    Warning,
-    /// A voter does not vote, or its vote cannot be trusted.
-    Failure,
-}
-
-impl Severity {
-    /// The name of the severity, as in the JSON output.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Remark => "note",
-            Self::Warning => "warning",
-            Self::Failure => "failure",
-        }
+words! {
+    /// The severity of a finding. The worst finding decides the exit code.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+    #[serde(rename_all = "camelCase")]
+    pub enum Severity {
+        /// Worth knowing; nothing is wrong.
+        #[serde(rename = "note")]
+        Remark = "note",
+        /// An election works, but worse than it could.
+        Warning = "warning",
+        /// A voter does not vote, or its vote cannot be trusted.
+        Failure = "failure",
     }
 }
 

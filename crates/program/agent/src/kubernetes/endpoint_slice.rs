@@ -26,22 +26,15 @@ use super::reconcile::{DesiredState, Publisher};
 const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
 const MANAGED_BY: (&str, &str) = ("endpointslice.kubernetes.io/managed-by", "quorate.dev");
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum IpFamily {
-    V4,
-    V6,
+quorate_proto::words! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    enum IpFamily {
+        V4 = "IPv4",
+        V6 = "IPv6",
+    }
 }
 
 impl IpFamily {
-    const BOTH: [Self; 2] = [Self::V4, Self::V6];
-
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::V4 => "IPv4",
-            Self::V6 => "IPv6",
-        }
-    }
-
     fn of(address: IpAddr) -> Self {
         if address.is_ipv4() { Self::V4 } else { Self::V6 }
     }
@@ -54,7 +47,7 @@ pub(super) struct EndpointSlicePublisher {
     ports_and_families: Option<(Vec<EndpointPort>, Vec<IpFamily>)>,
     /// The owner reference to the Service, once the Service has been read.
     owner: Option<Vec<OwnerReference>>,
-    /// The cached slices, in the order of [`IpFamily::BOTH`].
+    /// The cached slices, in the order of [`IpFamily::ALL`].
     observed: [Option<EndpointSlice>; 2],
     /// The desired state at the time when `observed` was cached.
     last_desired: Option<DesiredState>,
@@ -94,7 +87,7 @@ impl EndpointSlicePublisher {
         ports: &[EndpointPort],
         desired: DesiredState,
     ) -> Result<(), RequestError> {
-        let name = format!("{}-{}", self.service, family.as_str().to_lowercase());
+        let name = format!("{}-{}", self.service, family.word().to_lowercase());
         let cached = self.observed[family as usize].take();
         let object = (&*self.context, PublisherName::EndpointSlice, name.as_str());
         let needed_update =
@@ -114,12 +107,7 @@ impl EndpointSlicePublisher {
             labels: Some(labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()),
             ..ObjectMeta::default()
         };
-        EndpointSlice {
-            address_type: family.as_str().to_owned(),
-            endpoints: Vec::new(),
-            metadata,
-            ports: None,
-        }
+        EndpointSlice { address_type: family.word().to_owned(), endpoints: Vec::new(), metadata, ports: None }
     }
 
     /// The slice to write; `None` if no write is needed.
@@ -194,14 +182,14 @@ impl Publisher for EndpointSlicePublisher {
         let (ports, families) = self.ports_and_families().await?;
         let has = |family| self.context.pod.addresses.iter().any(|&address| IpFamily::of(address) == family);
         if !families.iter().any(|&family| has(family)) {
-            let families = families.iter().map(|family| family.as_str()).collect::<Vec<_>>().join(" and ");
+            let families = families.iter().map(|family| family.word()).collect::<Vec<_>>().join(" and ");
             let message = format!(
                 "the Service {} has {families} addresses, and POD_IP and POD_IPS give this pod none",
                 self.service
             );
             return Err(RequestError::new(PublisherErrorKind::Rejected, message));
         }
-        for family in IpFamily::BOTH.into_iter().filter(|family| families.contains(family)) {
+        for &family in IpFamily::ALL.iter().filter(|family| families.contains(family)) {
             self.reconcile_slice(family, &ports, desired).await?;
         }
         Ok(())
@@ -233,7 +221,7 @@ fn parse_service(name: &str, service: Service) -> Result<(Vec<EndpointPort>, Vec
     let ports = spec.ports.unwrap_or_default().into_iter().map(|port| endpoint_port(name, port));
     let ports = ports.collect::<Result<Vec<_>, _>>()?;
     let has = |family: &str| spec.ip_families.as_ref().is_some_and(|all| all.iter().any(|one| one == family));
-    let families = IpFamily::BOTH.into_iter().filter(|family| has(family.as_str())).collect();
+    let families = IpFamily::ALL.iter().copied().filter(|family| has(family.word())).collect();
     Ok((ports, families))
 }
 

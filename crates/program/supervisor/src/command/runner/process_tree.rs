@@ -5,7 +5,7 @@ use std::time::Duration;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
-use quorate_proto::{EndReason, Moment, Term};
+use quorate_proto::{EndReason, Moment, Term, words};
 use quorate_work_contract::{Claim, CutOff};
 use tokio::sync::oneshot;
 
@@ -30,23 +30,15 @@ const ORPHAN_SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 /// How many leftover processes a warning names. Parents come first.
 const MAX_NAMED_PROCESSES: usize = 5;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum KillReason {
-    /// The hard deadline has passed: the lease is about to end.
-    HardDeadline,
-    /// The work has not stopped within its grace period or the drain timeout.
-    StopTimeout,
-    /// The command's demotion has failed, or has not ended in time.
-    NotDemoted,
-}
-
-impl KillReason {
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::HardDeadline => "hard_deadline",
-            Self::StopTimeout => "stop_timeout",
-            Self::NotDemoted => "not_demoted",
-        }
+words! {
+    #[derive(Clone, Copy, PartialEq, Eq)]
+    pub(super) enum KillReason {
+        /// The hard deadline has passed: the lease is about to end.
+        HardDeadline = "hard_deadline",
+        /// The work has not stopped within its grace period or the drain timeout.
+        StopTimeout = "stop_timeout",
+        /// The command's demotion has failed, or has not ended in time.
+        NotDemoted = "not_demoted",
     }
 }
 
@@ -311,7 +303,7 @@ impl ProcessTree {
             tracing::debug!(
                 election = self.election,
                 term = self.term,
-                reason = reason.as_str(),
+                reason = reason.word(),
                 processes = killed.found,
                 "killed the command and its descendants"
             );
