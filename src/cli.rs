@@ -45,13 +45,12 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
 use quorate_agent::exec::ChildArguments;
 use quorate_agent::{Exit, Supervision};
-use quorate_host::style;
+use quorate_host::{files, style};
 use tokio::runtime;
 
 use flags::ConfigFlags;
 use quorate_config::masking::masked;
 use quorate_config::{Config, Environment, LoadedConfig, NameRequirement, load_with};
-use quorate_host::files;
 use quorate_supervisor::guardian::ProcessRole;
 use settings_owner::SettingsOwner;
 use variables::{EnvFlagValues, ParseError};

@@ -252,7 +252,7 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
             );
         }
         PauseEvent::StillPaused(elections) => {
-            let names = abbreviate_names(&elections.iter().map(String::as_str).collect::<Vec<_>>());
+            let names = abbreviate_names(elections);
             output::print_error(&format!("still paused individually: {names}; resume each without --all"));
         }
     }

@@ -10,8 +10,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Notify;
 use tokio::time::MissedTickBehavior;
 
-use super::flags::parse_duration;
-use super::flags::{ConfigFlags, election_name, hide_candidate_flags};
+use super::flags::{ConfigFlags, election_name, hide_candidate_flags, parse_duration};
 use super::{Exit, block_on, output, print_warnings};
 
 /// Wait until the voters report a leader, which may change right afterwards

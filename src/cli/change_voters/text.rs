@@ -31,7 +31,7 @@ pub(super) fn event(event: ChangeEvent<'_>, has_named_election: bool) -> String 
         ),
         ChangeEvent::OutdatedCandidates(identities) => format!(
             "recently seen without both voter lists, and unable to lead once the change begins: {}",
-            abbreviate_names(&identities.iter().map(String::as_str).collect::<Vec<_>>())
+            abbreviate_names(identities)
         ),
         ChangeEvent::WouldWait(wait) => format!("would wait for {wait}"),
         ChangeEvent::Planned { stage, wait } => describe_plan(stage, wait),

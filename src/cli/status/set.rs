@@ -46,8 +46,8 @@ pub(super) fn table(set: &SetReport, colour_mode: ColourMode) -> String {
     }
 
     let rows = set.leaders.iter().map(|share| {
-        let names: Vec<_> = share.elections.iter().map(String::as_str).collect();
-        (TextStyle::None, [share.named.clone(), names.len().to_string(), abbreviate_names(&names)])
+        let names = &share.elections;
+        (TextStyle::None, [share.named.clone(), names.len().to_string(), abbreviate_names(names)])
     });
     if !set.leaders.is_empty() {
         text.push('\n');
@@ -85,12 +85,12 @@ pub(super) fn table(set: &SetReport, colour_mode: ColourMode) -> String {
 /// Summarizes the set's leaders for a line of `--watch`.
 pub(super) fn summary(set: &SetReport) -> String {
     let shares = set.leaders.iter().map(|share| format!("{} {}", share.named, share.elections.len()));
-    let without: Vec<_> = set.without_leader.iter().map(String::as_str).collect();
+    let without = &set.without_leader;
     let without = if without.is_empty() {
         String::new()
     } else {
         let state = if set.has_quorum { "without a leader" } else { "unknown" };
-        format!("; {} {state}: {}", without.len(), abbreviate_names(&without))
+        format!("; {} {state}: {}", without.len(), abbreviate_names(without))
     };
     let change = set.elections.first().map_or_default(change::summary);
     let work = findings::summary(&set.findings);

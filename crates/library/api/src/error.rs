@@ -248,9 +248,7 @@ impl Error {
     pub(super) fn for_election(error: &ElectionError) -> Self {
         Self::Ended { cause: format!("because {error}") }
     }
-}
 
-impl Error {
     pub(super) fn setting(
         setting: impl Into<String>,
         rule: impl Into<String>,

@@ -52,8 +52,7 @@ impl Moment {
     /// Time since `earlier` as a leader must count it: the larger of the two clocks; zero if `earlier` is later.
     #[must_use]
     pub fn leader_elapsed(self, earlier: Self) -> Duration {
-        let (boot, raw) = self.boot_and_raw_elapsed_ns(earlier);
-        Duration::from_nanos(boot.max(raw))
+        Duration::from_nanos(self.ns_since(earlier))
     }
 
     /// Time since `earlier` as an observer must count it: the smaller of the two clocks; zero if `earlier` is later.

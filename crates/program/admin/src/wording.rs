@@ -17,8 +17,8 @@ const MAX_LISTED_NAMES: usize = 5;
 
 /// Joins the first few names with commas, and appends the number of omitted names.
 #[must_use]
-pub fn abbreviate_names(names: &[&str]) -> String {
-    let first = names.iter().take(MAX_LISTED_NAMES).copied().collect::<Vec<_>>().join(", ");
+pub fn abbreviate_names<T: AsRef<str>>(names: &[T]) -> String {
+    let first = names.iter().take(MAX_LISTED_NAMES).map(AsRef::as_ref).collect::<Vec<_>>().join(", ");
     match names.len().saturating_sub(MAX_LISTED_NAMES) {
         0 => first,
         more => format!("{first} and {more} more"),
@@ -66,6 +66,6 @@ pub(crate) fn format_error_chain(error: &(dyn Error + 'static)) -> String {
 pub(crate) fn describe_reserved(names: &[String]) -> String {
     let verb = if names.len() == 1 { "is" } else { "are" };
     let names: Vec<String> = names.iter().map(|name| quorate_runtime::printable(name)).collect();
-    let names = abbreviate_names(&names.iter().map(String::as_str).collect::<Vec<_>>());
+    let names = abbreviate_names(&names);
     format!("{names} {verb} {}", quorate_runtime::HELD_ON_FORMER_SERVER)
 }

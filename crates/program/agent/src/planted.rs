@@ -8,7 +8,8 @@ use quorate_proto::Cooldown;
 use quorate_runtime::ElectionHandle;
 use quorate_steering::JoinedElection;
 
-fn is_bug_injected(variable: &str) -> bool {
+/// Whether a test has turned on the bug that this environment variable names.
+pub(crate) fn is_bug_injected(variable: &str) -> bool {
     cfg!(feature = "planted-bugs") && std::env::var_os(variable).is_some()
 }
 

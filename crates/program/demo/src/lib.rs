@@ -22,6 +22,8 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 
+pub use self::live::has_terminal;
+
 /// The programs that can be a voter; the first one found is used.
 const SERVER_PROGRAMS: [&str; 2] = ["redis-server", "valkey-server"];
 
@@ -32,12 +34,6 @@ pub enum Outcome {
     Passed,
     /// A guarantee was violated, or the demo was interrupted. The reason has been printed.
     Failed,
-}
-
-/// Whether there is a terminal for the screen and the keys of the live demo.
-#[must_use]
-pub fn has_terminal() -> bool {
-    live::has_interactive_terminal()
 }
 
 /// Shows servers and candidates on the terminal, and lets the user break them. The candidates are

@@ -41,8 +41,9 @@ use crate::Outcome;
 /// frame.
 const FRAME_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Whether standard input and output are an interactive terminal.
-pub(super) fn has_interactive_terminal() -> bool {
+/// Whether standard input and output are an interactive terminal, which the live demo needs.
+#[must_use]
+pub fn has_terminal() -> bool {
     stdin().is_terminal() && stdout().is_terminal() && !is_dumb_terminal()
 }
 

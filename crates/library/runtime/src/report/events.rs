@@ -1,10 +1,9 @@
 //! The JSON types of events on `/watch`, and of leaders and transitions in `/status`.
 
-use quorate_proto::words;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use quorate_proto::{EndReason, Term, end_reason_str};
+use quorate_proto::{EndReason, Term, end_reason_str, words};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::metrics_sink::ElectionReason;

@@ -3,11 +3,10 @@
 //! The election depends on no metrics library: the `metrics` module implements [`MetricsSink`]. The
 //! election's task calls the sink, so the sink must not block.
 
-use quorate_proto::{EndReason, Operation, ResetKind, VoterIndex};
+use quorate_proto::{EndReason, Operation, ResetKind, VoterIndex, words};
 use quorate_redis::VoterErrorKind;
 use quorate_work_contract::WorkEnd;
 
-use quorate_proto::words;
 use std::time::Duration;
 
 use super::publisher_labels::{PublisherErrorKind, PublisherName};

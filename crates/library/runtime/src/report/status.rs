@@ -3,8 +3,7 @@
 mod pause;
 mod tenure;
 
-use quorate_proto::words;
-use quorate_proto::{LeaseKey, Term, whole_ms};
+use quorate_proto::{LeaseKey, Term, whole_ms, words};
 use serde::Serialize;
 
 pub use self::pause::Pause;

@@ -168,7 +168,7 @@ fn warn_of_outdated_processes(
         if !names.is_empty() {
             findings.warning(
                 Topic::VoterChange,
-                format!("{what}: {}", abbreviate_names(&names.iter().map(String::as_str).collect::<Vec<_>>())),
+                format!("{what}: {}", abbreviate_names(&Vec::from_iter(names))),
                 "with only the former list a process is inert (cannot be elected) once the change begins, and \
                  may become a second leader if former voters lose their data later. With only the new list it \
                  may do so now",

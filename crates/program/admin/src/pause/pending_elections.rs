@@ -77,8 +77,7 @@ impl PendingElections {
             ElectionState::Free | ElectionState::Reserved | ElectionState::Unknown => None,
         });
         let remaining_leaders: Vec<String> = remaining_leaders.collect();
-        (!remaining_leaders.is_empty())
-            .then(|| abbreviate_names(&remaining_leaders.iter().map(String::as_str).collect::<Vec<_>>()))
+        (!remaining_leaders.is_empty()).then(|| abbreviate_names(&remaining_leaders))
     }
 
     /// The elections that are held on the former server of a voter's address.

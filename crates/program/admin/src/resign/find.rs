@@ -118,7 +118,7 @@ fn mismatch_error(
     criteria: &CandidateFilter,
 ) -> ResignError {
     let CandidateFilter { elections, identity } = criteria;
-    let names: Vec<_> = elections.iter().map(String::as_str).collect();
+    let names = Vec::from_iter(elections);
     let election = (!names.is_empty()).then(|| format!("election {}", abbreviate_names(&names)));
     let identity = identity.as_ref().map(|name| format!("identity {name}"));
     ResignError::CandidateMismatch {
@@ -131,5 +131,5 @@ fn mismatch_error(
 
 fn format_election_names(status: &CandidateStatus) -> String {
     let names: Vec<_> = status.names().map(printable).collect();
-    abbreviate_names(&names.iter().map(String::as_str).collect::<Vec<_>>())
+    abbreviate_names(&names)
 }

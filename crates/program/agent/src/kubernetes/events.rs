@@ -69,11 +69,6 @@ pub(super) async fn write_events(
     }
 }
 
-/// Whether a test has requested a panic of this thread.
-fn is_panic_injected() -> bool {
-    cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_PANIC_AT_EVENT").is_some()
-}
-
 struct EventWriter<'a> {
     context: &'a PublisherContext,
     error_tracker: ErrorTracker,
@@ -84,7 +79,7 @@ struct EventWriter<'a> {
 
 impl EventWriter<'_> {
     async fn deliver(&mut self, recorded: &RecordedEvent) {
-        assert!(!is_panic_injected(), "a planted bug");
+        assert!(!crate::planted::is_bug_injected("PLANTED_PANIC_AT_EVENT"), "a planted bug");
         let event = self.build_event(recorded);
         let mut backoff = JitteredBackoff::default();
         for _ in 0..MAX_ATTEMPTS {
