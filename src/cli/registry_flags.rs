@@ -44,7 +44,7 @@ fn parse_host_pattern(text: &str) -> Result<String, String> {
 
 fn parse_host(text: &str) -> Result<String, String> {
     let text = text.trim().to_lowercase();
-    let address = text.strip_prefix("http://").unwrap_or(&text).trim_end_matches('/');
+    let address = text.trim_prefix("http://").trim_end_matches('/');
     let (host, port) = address.split_once(':').unwrap_or((address, "80"));
     let is_host =
         !host.is_empty() && host.chars().all(|one| one.is_ascii_alphanumeric() || "-_.".contains(one));

@@ -117,7 +117,7 @@ impl InjectArguments {
 
 /// Replaces the variable in `http://HOST:$(PORT)/` by a number, as the kubelet will.
 fn with_number_for_port_variable(word: &str) -> Cow<'_, str> {
-    let is_url = word.strip_prefix("--health-http=").unwrap_or(word).starts_with("http://");
+    let is_url = word.trim_prefix("--health-http=").starts_with("http://");
     let around = word.split_once(":$(").and_then(|(before, rest)| Some((before, rest.split_once(')')?.1)));
     around.filter(|_| is_url).map_or(word.into(), |(before, after)| format!("{before}:80{after}").into())
 }

@@ -70,8 +70,7 @@ impl Environment {
     #[must_use]
     pub fn raw(&self, name: &str) -> Option<&OsStr> {
         let value = self.variables.get(OsStr::new(name))?.as_bytes();
-        let value = value.strip_suffix(b"\n").unwrap_or(value);
-        let value = value.strip_suffix(b"\r").unwrap_or(value);
+        let value = value.trim_suffix(b"\n").trim_suffix(b"\r");
         Some(OsStr::from_bytes(value)).filter(|value| !value.is_empty())
     }
 

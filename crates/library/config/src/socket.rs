@@ -40,7 +40,7 @@ pub(super) fn validate(validator: &mut Validator<'_>) -> Result<Option<Socket>, 
 }
 
 fn parse_socket_mode(text: &str) -> Option<u32> {
-    let mode = u32::from_str_radix(text.strip_prefix("0o").unwrap_or(text), 8).ok()?;
+    let mode = u32::from_str_radix(text.trim_prefix("0o"), 8).ok()?;
     (OWNER_ONLY_MODE..=0o777).contains(&mode).then_some(mode)
 }
 

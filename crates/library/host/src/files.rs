@@ -194,8 +194,7 @@ pub fn read_token(path: &Path) -> Result<String, FileError> {
 /// A value without the one line end that editors, `echo` and many Kubernetes Secrets add.
 #[must_use]
 pub fn without_line_end(value: &str) -> &str {
-    let value = value.strip_suffix('\n').unwrap_or(value);
-    value.strip_suffix('\r').unwrap_or(value)
+    value.trim_suffix('\n').trim_suffix('\r')
 }
 
 /// Decodes UTF-8, or the encoding that a byte-order mark names, and removes the mark. Returns `None` for

@@ -198,7 +198,7 @@ fn is_plain_http(http: Request) -> bool {
 /// The URL of `http`, the probe's `httpGet`.
 fn url(probe: Handler, http: Request, work: Container, host: &str) -> Result<String, Obstacle> {
     let path = http.path();
-    let path = utf8_percent_encode(path.strip_prefix('/').unwrap_or(path), PATH_ENCODE_SET).to_string();
+    let path = utf8_percent_encode(path.trim_prefix('/'), PATH_ENCODE_SET).to_string();
     // Escape `$`: the path moves from a probe, where Kubernetes does not expand $(NAME), into a command,
     // where it does.
     Ok(format!("http://{}/{}", address(probe, work, host)?, path.replace('$', "$$")))

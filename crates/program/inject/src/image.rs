@@ -60,7 +60,7 @@ impl ImageConfig {
 /// real-time and unknown signals.
 pub(crate) fn signal_name(signal: &str) -> Option<String> {
     let signal = signal.trim().to_uppercase();
-    let name = match signal.strip_prefix("SIG").unwrap_or(&signal) {
+    let name = match signal.trim_prefix("SIG") {
         "CLD" => "CHLD",
         "IOT" => "ABRT",
         "POLL" => "IO",

@@ -126,7 +126,7 @@ impl GivenOption {
     fn begin(word: String) -> Self {
         // `-c` is the only short flag of a candidate.
         let (flag, value) = match word.strip_prefix("-c") {
-            Some(rest) => ("--config", rest.strip_prefix('=').unwrap_or(rest)),
+            Some(rest) => ("--config", rest.trim_prefix('=')),
             None => word.split_once('=').unwrap_or((&word, "")),
         };
         Self { flag: flag.into(), value: value.into(), words: vec![word] }

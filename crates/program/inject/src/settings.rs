@@ -147,6 +147,6 @@ impl Voters {
             Self::Own(_) => return None,
         };
         let cut: String = whole.chars().take(49).collect();
-        Some(cut.strip_suffix('-').unwrap_or(&cut).to_owned())
+        Some(cut.trim_suffix('-').to_owned())
     }
 }

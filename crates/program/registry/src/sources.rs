@@ -44,7 +44,7 @@ impl FromStr for Mirror {
             .map_or((mirror_address, String::new()), |(host, path)| (host, format!("{path}/")));
         // Strip the API version, with which paths copied from containerd's `override_path` configuration
         // begin.
-        let path = path.strip_prefix("v2/").unwrap_or(&path).to_owned();
+        let path = path.trim_prefix("v2/").to_owned();
 
         let is_at = |host: &str, path: &str| {
             let image = format!("{host}/{path}a/b").parse::<Reference>();

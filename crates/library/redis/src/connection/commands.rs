@@ -68,10 +68,7 @@ async fn run_notes(
             return values(connection, reply);
         }
     }
-    let mut calls = Vec::new();
-    for (key, write) in keys.chunks(1).zip(writes.chunks(1)) {
-        calls.push(call(key, write));
-    }
+    let calls = keys.chunks(1).zip(writes.chunks(1)).map(|(key, write)| call(key, write));
     let kinds = try_join_all(calls).await?.into_iter().map(|reply| values(connection, reply));
     Ok(kinds.collect::<Result<Vec<_>, _>>()?.concat())
 }

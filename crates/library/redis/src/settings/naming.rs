@@ -75,7 +75,7 @@ impl Address {
         match self {
             Self::Tcp { host, port } | Self::Tls { host, port, tls: _ } => {
                 let host = host.to_ascii_lowercase();
-                let host = host.strip_suffix('.').unwrap_or(&host);
+                let host = host.trim_suffix('.');
                 let host = match host.parse::<IpAddr>() {
                     Ok(ip) if ip == IpAddr::from(Ipv6Addr::LOCALHOST) => "127.0.0.1".to_owned(),
                     Ok(IpAddr::V6(ip)) if ip.to_ipv4_mapped().is_none() => format!("[{ip}]"),

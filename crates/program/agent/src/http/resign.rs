@@ -252,11 +252,8 @@ pub(super) async fn authorize(
             // The name of the scheme is not case-sensitive; the token is.
             let (scheme, given) = given.as_bytes().split_at_checked(BEARER.len()).unwrap_or_default();
             let token_matches = given.trim_ascii_end().ct_eq(token.as_bytes());
-            if scheme.eq_ignore_ascii_case(BEARER) && token_matches.into() {
-                Ok(())
-            } else {
-                Err("the token is not the one of http.resignTokenFile")
-            }
+            let is_authorized = scheme.eq_ignore_ascii_case(BEARER) && token_matches.into();
+            is_authorized.ok_or("the token is not the one of http.resignTokenFile")
         }
         (Some(_), None) => Err("a token was sent, but http.resignTokenFile is not configured"),
         (None, _) if PROXY_HEADERS.iter().any(|name| headers.contains_key(*name)) => {

@@ -19,7 +19,7 @@ fn number(plain: &str) -> Option<Number> {
         return None;
     }
     let plain = plain.replace('_', "");
-    let unsigned = plain.strip_prefix(['+', '-']).unwrap_or(&plain).to_ascii_lowercase();
+    let unsigned = plain.trim_prefix(['+', '-']).to_ascii_lowercase();
     let prefixes = [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8), ("", 10)];
     let (digits, radix) =
         prefixes.into_iter().find_map(|(prefix, radix)| Some((unsigned.strip_prefix(prefix)?, radix)))?;
@@ -33,7 +33,7 @@ fn number(plain: &str) -> Option<Number> {
 /// Quotes a string as needed, so that every version of YAML reads it back unchanged, in block style and in
 /// flow style.
 pub(super) fn write(text: &str) -> String {
-    let word = text.strip_prefix("--").unwrap_or(text);
+    let word = text.trim_prefix("--");
     let is_plain = word.starts_with(|first: char| first.is_ascii_alphabetic() || first == '/')
         && word.chars().all(|one| one.is_ascii_alphanumeric() || "-_./=:@".contains(one))
         && !word.ends_with(':')

@@ -168,7 +168,7 @@ impl<'a> LikelyAddress<'a> {
     /// StackExchange.Redis.
     fn from_bare(text: &'a str) -> Self {
         let mut guess = Self::default();
-        let path = text.strip_prefix("unix:").unwrap_or(text);
+        let path = text.trim_prefix("unix:");
         if path.starts_with('/') {
             guess.kind = Kind::Socket;
             guess.read(path);

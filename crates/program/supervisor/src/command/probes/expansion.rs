@@ -12,7 +12,7 @@ pub(super) fn expand(text: &str, variable: impl Fn(&str) -> Option<String>) -> S
             rest = after;
         } else {
             expanded.push('$');
-            rest = after.strip_prefix('$').unwrap_or(after);
+            rest = after.trim_prefix('$');
         }
     }
     expanded + rest

@@ -93,7 +93,7 @@ pub(super) fn replace_placeholder(path: &str, placeholder: &str, value: &str) ->
 
 fn url(request: &HttpGet, host: &str) -> io::Result<Url> {
     let scheme = if request.scheme == Some(Scheme::Https) { "https" } else { "http" };
-    let path = request.path.strip_prefix('/').unwrap_or(&request.path);
+    let path = request.path.trim_prefix('/');
     Url::parse(&format!("{scheme}://{}/{path}", authority(host, request.port.get())))
         .map_err(io::Error::other)
 }
