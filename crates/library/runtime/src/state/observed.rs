@@ -177,6 +177,56 @@ impl Voter {
         let VoterView { held_until, round_trip, .. } = view;
         Self { is_reachable, is_duplicate, last_seen, held_until, round_trip, details }
     }
+
+    fn is_responding(&self) -> bool {
+        self.is_reachable && !self.is_duplicate
+    }
+
+    fn shows_reservation(&self) -> bool {
+        self.is_responding() && self.details.is_reserved
+    }
+
+    fn holds_us(&self, now: Moment) -> bool {
+        self.held_until.is_some_and(|until| now.is_before(until))
+    }
+
+    /// Whether the voter's last observation showed a lease held by `ballot`.
+    fn holds(&self, ballot: Ballot) -> bool {
+        if !self.is_responding() {
+            return false;
+        }
+        self.last_seen.is_some_and(|last_seen| {
+            let is_held = matches!(last_seen.key, LeaseKey::Holders { .. }) && !last_seen.is_released;
+            is_held && last_seen.holder == Some(ballot)
+        })
+    }
+
+    /// The voter's entry in `/status`. `other` is the leader's ballot, if another candidate leads.
+    fn status(&self, name: &str, leads: bool, other: Option<Ballot>, now: Moment) -> VoterStatus {
+        let holds_us = leads && self.holds_us(now);
+        let details = &self.details;
+        VoterStatus {
+            name: name.to_owned(),
+            reachable: self.is_responding(),
+            standing: self.last_seen.map(|seen| match seen.standing {
+                Standing::Member => VoterStanding::Member,
+                Standing::Joining => VoterStanding::Joining,
+            }),
+            holds_us,
+            holds_leader: holds_us || other.is_some_and(|ballot| self.holds(ballot)),
+            round_trip_ms: self.round_trip.map(|took| round_to_hundredth(took.as_secs_f64() * 1e3)),
+            clock_offset_ms: details.clock_offset.map(|seconds| round_to_hundredth(seconds * 1e3)),
+            version: details.version.as_deref().map(str::to_owned),
+            node: details.node.as_deref().map(str::to_owned),
+            foreign_key: self
+                .last_seen
+                .and_then(|seen| ForeignKey::of(seen.key))
+                .filter(|_| !details.is_reserved),
+            // A leader's last polls are from before its election.
+            reserved: !leads && self.shows_reservation(),
+            error: details.error.as_deref().map(str::to_owned),
+        }
+    }
 }
 
 #[derive(Clone)]
@@ -463,58 +513,6 @@ impl Observations {
 
     pub(crate) fn voter_error_kind(&self, voter: VoterIndex) -> Option<VoterErrorKind> {
         self.voters.get(voter)?.details.error_kind
-    }
-}
-
-impl Voter {
-    fn is_responding(&self) -> bool {
-        self.is_reachable && !self.is_duplicate
-    }
-
-    fn shows_reservation(&self) -> bool {
-        self.is_responding() && self.details.is_reserved
-    }
-
-    fn holds_us(&self, now: Moment) -> bool {
-        self.held_until.is_some_and(|until| now.is_before(until))
-    }
-
-    /// Whether the voter's last observation showed a lease held by `ballot`.
-    fn holds(&self, ballot: Ballot) -> bool {
-        if !self.is_responding() {
-            return false;
-        }
-        self.last_seen.is_some_and(|last_seen| {
-            let is_held = matches!(last_seen.key, LeaseKey::Holders { .. }) && !last_seen.is_released;
-            is_held && last_seen.holder == Some(ballot)
-        })
-    }
-
-    /// The voter's entry in `/status`. `other` is the leader's ballot, if another candidate leads.
-    fn status(&self, name: &str, leads: bool, other: Option<Ballot>, now: Moment) -> VoterStatus {
-        let holds_us = leads && self.holds_us(now);
-        let details = &self.details;
-        VoterStatus {
-            name: name.to_owned(),
-            reachable: self.is_responding(),
-            standing: self.last_seen.map(|seen| match seen.standing {
-                Standing::Member => VoterStanding::Member,
-                Standing::Joining => VoterStanding::Joining,
-            }),
-            holds_us,
-            holds_leader: holds_us || other.is_some_and(|ballot| self.holds(ballot)),
-            round_trip_ms: self.round_trip.map(|took| round_to_hundredth(took.as_secs_f64() * 1e3)),
-            clock_offset_ms: details.clock_offset.map(|seconds| round_to_hundredth(seconds * 1e3)),
-            version: details.version.as_deref().map(str::to_owned),
-            node: details.node.as_deref().map(str::to_owned),
-            foreign_key: self
-                .last_seen
-                .and_then(|seen| ForeignKey::of(seen.key))
-                .filter(|_| !details.is_reserved),
-            // A leader's last polls are from before its election.
-            reserved: !leads && self.shows_reservation(),
-            error: details.error.as_deref().map(str::to_owned),
-        }
     }
 }
 

@@ -139,10 +139,8 @@ impl BucketRecorder {
                 self.churn_trackers.for_election(&info.election).record_observed(led.clone());
                 self.queue(led);
             }
-            (ElectionEventKind::LeaderChanged, ..) => {
-                if let Some(leader) = &event.leader {
-                    self.churn_trackers.on_leader(handle, leader);
-                }
+            (ElectionEventKind::LeaderChanged, ..) if let Some(leader) = &event.leader => {
+                self.churn_trackers.on_leader(handle, leader);
             }
             _ => {}
         }
