@@ -80,8 +80,7 @@ impl Environment {
     }
 
     /// The name of the host, if it could be read.
-    #[must_use]
-    pub fn host_name(&self) -> Option<&str> {
+    pub(crate) fn host_name(&self) -> Option<&str> {
         self.host_name.as_deref()
     }
 }

@@ -20,15 +20,13 @@ impl LeasePolicy {
 
     /// Whether the uptime of servers that have never granted counts as the age of their data, which shortens
     /// the wait for new voters.
-    #[must_use]
-    pub const fn counts_unused_uptime(self) -> bool {
+    pub(crate) const fn counts_unused_uptime(self) -> bool {
         matches!(self, Self::Lock)
     }
 
     /// Whether the candidate waits only briefly for silent voters before an epoch reset, because its process
     /// may exit within a voter timeout.
-    #[must_use]
-    pub const fn shortens_wait_before_epoch_reset(self) -> bool {
+    pub(crate) const fn shortens_wait_before_epoch_reset(self) -> bool {
         matches!(self, Self::Lock)
     }
 

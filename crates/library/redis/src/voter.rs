@@ -53,8 +53,7 @@ impl Voter {
     }
 
     /// Whether the voter is a cluster. With an ordinary URL, a cluster is detected only by the first request.
-    #[must_use]
-    pub fn is_cluster(&self) -> bool {
+    pub(crate) fn is_cluster(&self) -> bool {
         self.link.is_cluster()
     }
 

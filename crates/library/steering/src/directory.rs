@@ -353,8 +353,7 @@ impl Directory {
 
     /// Whether this candidate wants no share of the set: it has resigned all elections, is stuck or
     /// hangs in one, could not write its status file, or its worker is not healthy.
-    #[must_use]
-    pub fn declines_share_of_elections(&self) -> bool {
+    pub(crate) fn declines_share_of_elections(&self) -> bool {
         self.has_resigned_all()
             || self.shared.resignations.has_cause(Absence::StatusFileLapsed)
             || self.shared.is_unhealthy.load(Ordering::Relaxed)

@@ -352,8 +352,13 @@ impl OperatorRequests {
     }
 
     /// The entry to write to the voters to request a switchover.
-    #[must_use]
-    pub fn switchover_note(&self, now: Now, election: &str, switchover: &Switchover, ttl: Duration) -> Note {
+    pub(crate) fn switchover_note(
+        &self,
+        now: Now,
+        election: &str,
+        switchover: &Switchover,
+        ttl: Duration,
+    ) -> Note {
         self.note(now, switchover_note_name(election), Some(switchover), ttl, Storage::Shared)
     }
 
@@ -370,8 +375,7 @@ impl OperatorRequests {
     }
 
     /// The entry to write to the voters to end a switchover.
-    #[must_use]
-    pub fn switchover_tombstone(&self, now: Now, election: &str) -> Note {
+    pub(crate) fn switchover_tombstone(&self, now: Now, election: &str) -> Note {
         // Use the next sequence number instead of the clock, so that an operator's concurrent request wins.
         let now = Now { wall_us: 0, ..now };
         Note { left: SWITCHOVER_TOMBSTONE_TTL, ..self.tombstone(now, switchover_note_name(election)) }

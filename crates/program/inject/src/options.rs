@@ -101,8 +101,7 @@ impl GivenOptions {
     }
 
     /// Whether the work runs in every pod, and the leader's is promoted.
-    #[must_use]
-    pub fn promotes(&self) -> bool {
+    pub(crate) fn promotes(&self) -> bool {
         self.has("--promote")
     }
 

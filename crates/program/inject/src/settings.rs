@@ -124,8 +124,7 @@ pub enum Traffic {
 impl Settings {
     /// Whether workloads other than Jobs get trials. There are no trials with a sidecar or `--promote`, where
     /// the work runs in every pod, or with `--acquire-timeout`, which makes the work a job.
-    #[must_use]
-    pub fn has_rollout_trials(&self) -> bool {
+    pub(crate) fn has_rollout_trials(&self) -> bool {
         self.allows_trials && self.mode == Mode::Exec && !self.options.promotes() && !self.options.gives_up()
     }
 }

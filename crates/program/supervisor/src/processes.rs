@@ -63,8 +63,7 @@ impl ProcessExit {
 
     /// Whether the exit code shows death by `signal`. A wrapper may have passed the code on from a
     /// descendant.
-    #[must_use]
-    pub fn is_caused_by(self, signal: Signal) -> bool {
+    pub(crate) fn is_caused_by(self, signal: Signal) -> bool {
         self.code == Self::from_signal(signal).code
     }
 }
