@@ -10,7 +10,7 @@ pub(crate) mod tracker;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use quorate_proto::Term;
+use quorate_proto::{Term, words};
 use quorate_runtime::{Cause, CauseLabel, Ending, EndingKind, HistoryEntry, WallTime};
 
 pub use self::pods::revision_in_pod_name;
@@ -47,25 +47,27 @@ impl Change {
     }
 }
 
-/// The kinds of change that the rules for churn tell apart.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ChangeKind {
-    /// A crash, a lost lease, or failed or unready work.
-    Fault,
-    /// An operator chose another leader.
-    Switchover,
-    /// A pod stopped leading outside a rollout: it was evicted, deleted or restarted, or it resigned.
-    Disruption,
-    /// One process on a host, or the leaders on all hosts together, stopped cleanly too often.
-    RestartLoop,
-    /// A process on a host stopped cleanly.
-    Restart,
-    /// A rollout replaced the pod.
-    Rollout,
-    /// A pod stopped leading, and its replacement is not known yet.
-    Undecided,
-    /// A trial, a pause, balancing, a failback, a completed job, or a reason of a later version of Quorate.
-    Planned,
+words! {
+    /// The kinds of change that the rules for churn tell apart.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum ChangeKind {
+        /// A crash, a lost lease, or failed or unready work.
+        Fault = "fault",
+        /// An operator chose another leader.
+        Switchover = "switchover",
+        /// A pod stopped leading outside a rollout: it was evicted, deleted or restarted, or it resigned.
+        Disruption = "disruption",
+        /// One process on a host, or the leaders on all hosts together, stopped cleanly too often.
+        RestartLoop = "restartLoop",
+        /// A process on a host stopped cleanly.
+        Restart = "restart",
+        /// A rollout replaced the pod.
+        Rollout = "rollout",
+        /// A pod stopped leading, and its replacement is not known yet.
+        Undecided = "undecided",
+        /// A trial, a pause, balancing, a failback, a completed job, or a reason of a later version of Quorate.
+        Planned = "planned",
+    }
 }
 
 impl ChangeKind {

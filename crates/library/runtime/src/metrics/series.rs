@@ -13,7 +13,7 @@ use super::families::{Families, MetricResult};
 use super::scrape::bool_value;
 use super::timed_counter::TimestampedCounter;
 use crate::report::metrics_sink::{
-    AttemptResult, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_reason_str, reset_kind_str,
+    AttemptResult, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_reason_str,
 };
 use crate::report::publisher_labels::{PublisherErrorKind, PublisherName};
 use crate::state::candidate_info::CandidateInfo;
@@ -107,7 +107,7 @@ impl Series {
                 TimestampedCounter::new(
                     &families.epoch_resets,
                     &families.last_epoch_reset,
-                    &[election, reset_kind_str(kind)],
+                    &[election, kind.word()],
                 )
             })?,
             recoveries: TimestampedCounter::new(&families.recoveries, &families.last_recovery, &[election])?,

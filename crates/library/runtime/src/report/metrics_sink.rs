@@ -35,16 +35,6 @@ words! {
 
 pub use quorate_proto::end_reason_str;
 
-/// The word for a kind of epoch reset in JSON, logs and labels.
-#[must_use]
-pub fn reset_kind_str(kind: ResetKind) -> &'static str {
-    match kind {
-        ResetKind::First => "first",
-        ResetKind::Forgotten => "forgotten",
-        ResetKind::Unreadable => "unreadable",
-    }
-}
-
 words! {
     /// The kind of a request to a voter, without its parameters.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]

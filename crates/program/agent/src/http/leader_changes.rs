@@ -4,7 +4,7 @@
 
 use quorate_proto::Term;
 use quorate_runtime::{HistoryEntry, WallTime};
-use quorate_steering::churn::{Change, ChangeKind, classify};
+use quorate_steering::churn::{Change, classify};
 use serde::Serialize;
 
 /// The end of one leadership.
@@ -28,21 +28,8 @@ pub(super) fn leader_changes(history: &[HistoryEntry]) -> Vec<LeaderChange> {
     let describe = |Change { term, at, kind, .. }| LeaderChange {
         term,
         at: WallTime::after_1970(at),
-        kind: kind_name(kind),
+        kind: kind.word(),
         churn: kind.is_churn(),
     };
     classify(&by_term).into_iter().map(describe).collect()
-}
-
-fn kind_name(kind: ChangeKind) -> &'static str {
-    match kind {
-        ChangeKind::Fault => "fault",
-        ChangeKind::Switchover => "switchover",
-        ChangeKind::Disruption => "disruption",
-        ChangeKind::RestartLoop => "restartLoop",
-        ChangeKind::Restart => "restart",
-        ChangeKind::Rollout => "rollout",
-        ChangeKind::Undecided => "undecided",
-        ChangeKind::Planned => "planned",
-    }
 }

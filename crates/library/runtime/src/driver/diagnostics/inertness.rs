@@ -10,7 +10,7 @@ use quorate_proto::{
 
 use super::reporter::Reporter;
 use crate::control::ForeignRecord;
-use crate::report::metrics_sink::{MetricEvent, reset_kind_str};
+use crate::report::metrics_sink::MetricEvent;
 use crate::report::status::InertReason;
 
 /// The last reported reasons why this candidate cannot be elected until an operator intervenes.
@@ -46,8 +46,8 @@ impl ReportedInertReasons {
     pub(crate) fn halt(&mut self, now: Now, kind: ResetKind, reporter: &Reporter) {
         self.is_halted = true;
         reporter.handle.set_inert_reason(Some(InertReason::Halted));
-        reporter.handle.record_transition(now, "halted", None, reset_kind_str(kind));
-        tracing::error!(election = %reporter.election(), kind = reset_kind_str(kind),
+        reporter.handle.record_transition(now, "halted", None, kind.word());
+        tracing::error!(election = %reporter.election(), kind = kind.word(),
             "halted: a majority of voters lost their data, and onEpochReset is halt; \
              to begin a new epoch stop all candidates, run `quorate reset`, and start them");
     }
@@ -163,18 +163,18 @@ pub(crate) fn report_epoch_reset(
     }
 
     reporter.count(MetricEvent::EpochReset(kind));
-    reporter.handle.record_transition(now, "epoch-reset", None, reset_kind_str(kind));
+    reporter.handle.record_transition(now, "epoch-reset", None, kind.word());
 
     match kind {
         ResetKind::First => {
             tracing::info!(%election, floor, "first epoch: the voters had no data");
         }
         ResetKind::Forgotten => {
-            tracing::warn!(%election, kind = reset_kind_str(kind), floor,
+            tracing::warn!(%election, kind = kind.word(), floor,
                 "epoch reset: a majority of voters lost their data; started a new epoch above the highest known term");
         }
         ResetKind::Unreadable => {
-            tracing::warn!(%election, kind = reset_kind_str(kind), floor,
+            tracing::warn!(%election, kind = kind.word(), floor,
                 "epoch reset: a voter lost its data, and too few others can be reached to tell the highest term; started a new \
                  epoch above the highest known one");
         }

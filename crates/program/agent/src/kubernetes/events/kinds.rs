@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use quorate_proto::{ResetKind, Term};
-use quorate_runtime::reset_kind_str;
 use quorate_steering::RevisionStanding;
 
 /// An occurrence that is reported as a Kubernetes Event on this pod.
@@ -75,10 +74,7 @@ impl PodEvent {
             Self::QuorumLost => format!("Fewer than a quorum of the voters of {election} answer"),
             Self::QuorumRestored => format!("A quorum of the voters of {election} answers again"),
             Self::EpochReset(kind) => {
-                format!(
-                    "Began an epoch of {election}: what the voters knew of terms was {}",
-                    reset_kind_str(*kind)
-                )
+                format!("Began an epoch of {election}: what the voters knew of terms was {}", kind.word())
             }
             Self::WorkerKilled => {
                 format!("The command under {election}, or something that it had started, had to be killed")
