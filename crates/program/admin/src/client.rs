@@ -18,7 +18,7 @@ use crate::status::voter::VoterCondition;
 use crate::voters::VoterClients;
 
 /// The minimum request timeout. No lease depends on these requests, so a slow voter can be given more time.
-const MIN_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(30);
 /// How long an operation waits before it reports what it is waiting for.
 pub(crate) const REPORT_WAIT_AFTER: Duration = Duration::from_secs(2);

@@ -15,6 +15,7 @@ use quorate_runtime::{ScopedVoter, SystemRandomness};
 use quorate_steering::{NoteStore, RequestStore, replicate_history};
 
 use super::refusal::{self, ChangeError};
+use crate::client::MIN_TIMEOUT;
 use crate::format_1::LegacyRecords;
 use crate::voters::VoterClients;
 use crate::wording::to_strings;
@@ -22,8 +23,6 @@ use crate::wording::to_strings;
 /// The election name used in requests if none is configured. Its lease is never requested, so the voters
 /// store nothing for this name.
 const PLACEHOLDER_ELECTION: &str = "quorate-change-voters";
-/// The minimum request timeout. No lease depends on these requests, so a slow voter can be given more time.
-const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct ChangeClient {
     clients: VoterClients,

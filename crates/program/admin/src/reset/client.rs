@@ -7,6 +7,7 @@ use quorate_host::clock;
 use quorate_redis::{ReleaseSubscribers, Removal, Survey, Voter};
 
 use super::error::ResetRefusal;
+use crate::client::MIN_TIMEOUT;
 use crate::format_1::LegacyRecords;
 use crate::voters::{Response, VoterClients};
 
@@ -21,9 +22,6 @@ const POST_RESET_WATCH_INTERVALS: u32 = 4;
 /// The minimum time to watch for running candidates after a removal.
 const MIN_POST_RESET_WATCH: Duration = Duration::from_millis(500);
 const POLL_INTERVAL_RANGE: (Duration, Duration) = (Duration::from_millis(20), Duration::from_secs(1));
-
-/// The minimum request timeout. No lease depends on these requests, so a slow voter can be given more time.
-const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What one voter stores, or why it cannot be read.
 pub type SurveyResponse = Response<Survey>;
