@@ -52,13 +52,8 @@ impl Voter {
         Self { link: self.link.for_prefix(key_prefix), release_retries: Arc::clone(&self.release_retries) }
     }
 
-    /// Whether the voter is a cluster. With an ordinary URL, a cluster is detected only by the first request.
-    pub(crate) fn is_cluster(&self) -> bool {
-        self.link.is_cluster()
-    }
-
     /// Asks each Sentinel or cluster node for the primary. Returns `None` for a standalone server, and for a
-    /// cluster that is not [detected](Self::is_cluster) yet.
+    /// cluster that is not detected yet: with an ordinary URL, only the first request detects a cluster.
     pub async fn survey_group(&self, timeout: Duration) -> Option<GroupSurvey> {
         Some(self.link.shared().connector.kind.members()?.survey(timeout).await)
     }
