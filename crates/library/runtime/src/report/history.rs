@@ -105,7 +105,8 @@ impl HistoryEntry {
 
     /// The rule of `quorate_unplanned_change_timestamp_seconds`: an expired leader has crashed, unless its
     /// successor took over within half the TTL, and so did not wait for the lease to expire.
-    pub(crate) fn is_crash_for_unplanned_changes(&self, next: Option<&Self>, ttl: Duration) -> bool {
+    #[must_use]
+    pub fn is_crash_for_unplanned_changes(&self, next: Option<&Self>, ttl: Duration) -> bool {
         let gap_ms = next.and_then(|next| next.nobody_led_ms);
         self.is_expired() && gap_ms.is_none_or(|ms| ms / 1e3 >= ttl.as_secs_f64() / 2.0)
     }

@@ -264,7 +264,8 @@ impl ElectionView {
     /// Whether another leader is seen to renew its lease, even at a minority of the voters. A passive cluster
     /// sees only a minority while its link to the active cluster is down. The result does not prove a
     /// leadership, so only metrics may use it.
-    pub(crate) fn sees_renewals(&self, now: Moment) -> bool {
+    #[must_use]
+    pub fn sees_renewals(&self, now: Moment) -> bool {
         self.has_heartbeat(now) && self.observations().shows_renewals(self.list())
     }
 
