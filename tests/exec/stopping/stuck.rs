@@ -1,4 +1,4 @@
-//! Gates that do not close: once the work has ended, none holds the lease for longer than the drain timeout.
+//! Activities that do not stop: once the work has ended, none holds the lease for longer than the drain timeout.
 
 use std::fs;
 use std::path::PathBuf;
