@@ -3,7 +3,7 @@
 
 import { existsSync, writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { lead } from "../../../examples/leases/node/lease.mjs";
+import { lead } from "../../../../examples/leases/node/lease.mjs";
 
 const shutdown = new AbortController();
 process.once("SIGTERM", () => shutdown.abort());
