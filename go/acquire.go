@@ -109,6 +109,7 @@ func (r request) withWait(ctx context.Context, defaultWait time.Duration) reques
 // [Client.Campaign].
 func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lease, error) {
 	retries := retrier{logger: c.logger, warning: "cannot request the lock; trying again", subject: slog.String("name", name)}
+	var unavailable error
 	for {
 		r := newRequest(name, options).withWait(ctx, maxWait)
 		began := time.Now()
@@ -118,9 +119,13 @@ func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lea
 		case errors.Is(err, ErrStopped):
 			// The lease ended before the work could start. Try again.
 		case isAgentUnavailable(err):
+			unavailable = err
 			if err := retries.pause(ctx, err); err != nil {
 				return nil, err
 			}
+		case unavailable != nil && errors.Is(err, context.DeadlineExceeded):
+			// The deadline has interrupted a retry, so the try before it has the last cause.
+			return nil, fmt.Errorf("%w: %w", unavailable, err)
 		case httpStatus(err) != http.StatusConflict || !hasWaited:
 			return lease, err
 		case *r.WaitMs < maxWait.Milliseconds():

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -150,6 +151,32 @@ func TestLockWithoutAgentEndsAtDeadlineWithCause(t *testing.T) {
 	if _, err := missing.Lock(short, name); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, quorate.ErrUnreachable) {
 		t.Fatal(err)
 	}
+}
+
+func TestLockKeepsCauseIfDeadlineExpiresDuringRetry(t *testing.T) {
+	ctx, name := setUp(t)
+	socket := filepath.Join(testbed.TempDir(t), "agent.sock")
+	// From the warning about the first try on, the socket takes connections and never responds.
+	client, err := quorate.New(quorate.Config{Socket: socket, Logger: slog.New(slog.NewTextHandler(listenOnWrite{t, socket}, nil))})
+	testbed.Check(t, err)
+	short, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if _, err := client.Lock(short, name); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, quorate.ErrUnreachable) {
+		t.Fatal(err)
+	}
+}
+
+// listenOnWrite is a log whose first line opens a socket.
+type listenOnWrite struct {
+	t      *testing.T
+	socket string
+}
+
+func (l listenOnWrite) Write(line []byte) (int, error) {
+	if listener, err := net.Listen("unix", l.socket); err == nil {
+		l.t.Cleanup(func() { listener.Close() })
+	}
+	return len(line), nil
 }
 
 func TestLockFailsAtOnceIfAgentIsFull(t *testing.T) {
