@@ -1,5 +1,5 @@
 # The image: one static binary, the public certificate authorities and their licences. Build it from the top folder:
-#   docker build --file deploy/Dockerfile --tag quorate:0.10.0 .
+#   docker build --file deploy/Dockerfile --tag quorate:0.11.0 .
 FROM docker.io/library/rust:1.100.1-bookworm AS build
 WORKDIR /build
 COPY . .

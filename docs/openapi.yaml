@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Quorate
-  version: 0.10.0
+  version: 0.11.0
   summary: The HTTP API of `quorate run`, `quorate exec` and `quorate agent`.
   description: |
     A path that takes GET also takes HEAD and OPTIONS, with the same status code, except that `OPTIONS /` gets that of

@@ -1,4 +1,4 @@
-# Makes a release of a pushed tag such as v0.10.0: the files of `make dist` for amd64 and arm64, the image and the charts in the
+# Makes a release of a pushed tag such as v0.11.0: the files of `make dist` for amd64 and arm64, the image and the charts in the
 # repository's own registry, the crates, the wheels, and the tags of the Go modules. docs/design/releasing.md lists what an owner sets up first.
 # It is checked by actionlint (`make lint`) and has not run on GitHub yet.
 name: release

@@ -51,7 +51,7 @@ spec:
       initContainers:
         # Brings Quorate's program to the work's image.
         - name: install
-          image: quorate:0.10.0
+          image: quorate:0.11.0
           command: [/quorate]
           args: [install, /opt/quorate]
           resources: {requests: {cpu: 20m, memory: 24Mi}, limits: {memory: 64Mi}}

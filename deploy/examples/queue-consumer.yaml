@@ -75,7 +75,7 @@ spec:
       initContainers:
         # A native sidecar: starts before the worker, and releases the lease after the worker has ended.
         - name: quorate
-          image: quorate:0.10.0
+          image: quorate:0.11.0
           command: [/quorate]
           args: [run]
           restartPolicy: Always

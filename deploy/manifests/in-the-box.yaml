@@ -11,7 +11,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
 spec:
   podSelector:
@@ -36,7 +36,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
 spec:
   podSelector:
@@ -76,7 +76,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
 spec:
   podSelector:
@@ -120,7 +120,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
 spec:
   maxUnavailable: 1
@@ -140,7 +140,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
 spec:
   maxUnavailable: 1
@@ -161,7 +161,7 @@ metadata:
     app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
     app.kubernetes.io/part-of: quorate
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 automountServiceAccountToken: false
 ---
 # Source: quorate/templates/configmap.yaml
@@ -172,10 +172,10 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
     quorate.dev/voters-changed: ""
-    quorate.dev/checked-by: "quorate-0.10.0"
+    quorate.dev/checked-by: "quorate-0.11.0"
 data:
   quorate.yaml: |
     election: "default-quorate"
@@ -209,7 +209,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
 data:
   # The flags that this release needs.
@@ -244,7 +244,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
     app.kubernetes.io/component: voter
 data:
@@ -779,7 +779,7 @@ metadata:
     app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
     app.kubernetes.io/part-of: quorate
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
     app.kubernetes.io/component: candidate
 spec:
   type: ClusterIP
@@ -801,7 +801,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
     app.kubernetes.io/component: voter
 spec:
@@ -823,7 +823,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
     app.kubernetes.io/component: candidate
 spec:
@@ -862,7 +862,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: quorate
-          image: quorate:0.10.0
+          image: quorate:0.11.0
           imagePullPolicy: IfNotPresent
           command: [/quorate]
           args:
@@ -952,7 +952,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
     app.kubernetes.io/component: voter
 spec:

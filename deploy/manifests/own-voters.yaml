@@ -11,7 +11,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
 spec:
   podSelector:
@@ -45,7 +45,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
 spec:
   maxUnavailable: 1
@@ -66,7 +66,7 @@ metadata:
     app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
     app.kubernetes.io/part-of: quorate
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 automountServiceAccountToken: false
 ---
 # Source: quorate/templates/configmap.yaml
@@ -77,10 +77,10 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
     quorate.dev/voters-changed: ""
-    quorate.dev/checked-by: "quorate-0.10.0"
+    quorate.dev/checked-by: "quorate-0.11.0"
 data:
   quorate.yaml: |
     election: "default-quorate"
@@ -113,7 +113,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
 data:
   # The flags that this release needs.
@@ -149,7 +149,7 @@ metadata:
     app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
     app.kubernetes.io/part-of: quorate
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
     app.kubernetes.io/component: candidate
 spec:
   type: ClusterIP
@@ -170,7 +170,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/part-of: quorate
     app.kubernetes.io/component: candidate
 spec:
@@ -209,7 +209,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: quorate
-          image: quorate:0.10.0
+          image: quorate:0.11.0
           imagePullPolicy: IfNotPresent
           command: [/quorate]
           args:

@@ -8,8 +8,8 @@ require (
 	k8s.io/apimachinery v0.37.4
 	k8s.io/client-go v0.37.4
 	k8s.io/klog/v2 v2.140.0
-	quorate.dev/go v0.10.0
-	quorate.dev/go/operator v0.10.0
+	quorate.dev/go v0.11.0
+	quorate.dev/go/operator v0.11.0
 	sigs.k8s.io/controller-runtime v0.25.3
 )
 

@@ -8,7 +8,7 @@ require (
 	k8s.io/client-go v0.37.4
 	k8s.io/klog/v2 v2.140.0
 	k8s.io/utils v0.0.0-20261209134722-0fdc4ec4e9cd
-	quorate.dev/go v0.10.0
+	quorate.dev/go v0.11.0
 	sigs.k8s.io/controller-runtime v0.25.3
 )
 

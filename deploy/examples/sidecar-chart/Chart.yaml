@@ -5,4 +5,4 @@ type: application
 version: 1.0.0
 kubeVersion: ">=1.29.0-0"
 dependencies:
-  - {name: quorate-sidecar, alias: quorate, version: ~0.10.0, repository: "file://../../../charts/quorate-sidecar"}
+  - {name: quorate-sidecar, alias: quorate, version: ~0.11.0, repository: "file://../../../charts/quorate-sidecar"}

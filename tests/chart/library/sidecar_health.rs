@@ -58,7 +58,7 @@ fn http_health_check_uses_quorate_image() {
     let health = json!({"command": "", "http": "http://127.0.0.1:8080/$(A)", "timeout": "1s", "failures": 5});
     let all = example("helm-3", &json!({"health": health, "extraArgs": ["--log-level=debug"]}));
     let [sidecar] = init_containers(&all) else { panic!("nothing has to be installed") };
-    assert_eq!(sidecar["image"], "quorate:0.10.0");
+    assert_eq!(sidecar["image"], "quorate:0.11.0");
     let url = "--health-http=http://127.0.0.1:8080/$$(A)";
     assert_eq!(
         sidecar["args"],

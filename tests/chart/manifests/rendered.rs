@@ -319,7 +319,7 @@ fn chart_version_bump_does_not_restart_voters() {
     let chart = copy.path().join("quorate");
     let before = render_with_bundled_voters("helm-4", &[]);
     let text = std::fs::read_to_string(chart.join("Chart.yaml")).unwrap();
-    std::fs::write(chart.join("Chart.yaml"), text.replace("ersion: 0.10.0", "ersion: 9.9.9")).unwrap();
+    std::fs::write(chart.join("Chart.yaml"), text.replace("ersion: 0.11.0", "ersion: 9.9.9")).unwrap();
     let after = objects(&crate::harness::template("helm-4", &chart, &BUNDLED_VOTERS).unwrap());
     let template = |all: &[Value], kind, ending| object(all, kind, ending)["spec"]["template"].clone();
     assert_eq!(template(&before, "StatefulSet", "-voter"), template(&after, "StatefulSet", "-voter"));

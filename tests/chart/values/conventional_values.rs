@@ -190,7 +190,7 @@ fn global_registry_and_pull_secrets_apply_to_images() {
     let images: Vec<_> = pods(&all).iter().map(|(_, pod)| pod["containers"][0]["image"].clone()).collect();
     assert_eq!(images.len(), 3);
     assert!(images.contains(&json!("mirror.example.internal/valkey/valkey:8.1")), "{images:?}");
-    assert!(images.contains(&json!("mirror.example.internal/quorate:0.10.0")), "{images:?}");
+    assert!(images.contains(&json!("mirror.example.internal/quorate:0.11.0")), "{images:?}");
     for (name, pod) in pods(&all) {
         assert_eq!(
             pod["imagePullSecrets"],
@@ -204,14 +204,14 @@ fn global_registry_and_pull_secrets_apply_to_images() {
         let all = render_with_bundled_voters("helm-4", &["--set", &set]);
         object(&all, "Deployment", "")["spec"]["template"]["spec"]["containers"][0]["image"].clone()
     };
-    assert_eq!(image("team/quorate"), "mirror:5000/team/quorate:0.10.0");
+    assert_eq!(image("team/quorate"), "mirror:5000/team/quorate:0.11.0");
     for own in [
         "registry.example.internal/quorate",
         "localhost/quorate",
         "registry:5000/quorate",
         "docker.io/library/quorate",
     ] {
-        assert_eq!(image(own), format!("{own}:0.10.0"));
+        assert_eq!(image(own), format!("{own}:0.11.0"));
     }
 }
 
@@ -229,7 +229,7 @@ fn global_values_of_unexpected_type_are_ignored() {
             let image = |kind: &str| {
                 object(&all, kind, "")["spec"]["template"]["spec"]["containers"][0]["image"].clone()
             };
-            assert_eq!(image("Deployment"), "quorate:0.10.0", "{global}");
+            assert_eq!(image("Deployment"), "quorate:0.11.0", "{global}");
             assert_eq!(image("StatefulSet"), "docker.io/valkey/valkey:8.1", "{global}");
             assert!(pods(&all).iter().all(|(_, pod)| pod["imagePullSecrets"].is_null()), "{global}");
         }

@@ -36,7 +36,7 @@ const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
     (&["auth.password=sesame", "livenessProbe.httpGet.path=/"], &["password", "httpGet"]),
     (&["timing.ttl=15", "timing.stopGrace=5 seconds"], &["ttl", "string", "stopGrace"]),
     (&["readiness=always", "mode=sidecar", "bundledVoters.replicas=4"], &["readiness", "mode", "replicas"]),
-    (&["image.digest=latest", "image.repository=registry:5000/quorate:0.10.0"], &["digest", "repository"]),
+    (&["image.digest=latest", "image.repository=registry:5000/quorate:0.11.0"], &["digest", "repository"]),
     (&["gates.podLabel.key=a b"], &["key"]),
     (&["prometheusRule.enabled=true", "prometheusRule.alerts.NoLeader.for=1.5m"], &["NoLeader", "1m30s"]),
     (&["gates.events.enabled=true", "serviceAccount.automount=false"], &["events", "false"]),

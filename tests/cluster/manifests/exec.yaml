@@ -11,7 +11,7 @@ spec:
       enableServiceLinks: false
       initContainers:
         - name: install
-          image: quorate:0.10.0
+          image: quorate:0.11.0
           imagePullPolicy: IfNotPresent
           command: [/quorate]
           args: [install, /shared]

@@ -12,7 +12,7 @@ spec:
       enableServiceLinks: false
       initContainers:
         - name: quorate
-          image: quorate:0.10.0
+          image: quorate:0.11.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [/quorate]

@@ -91,7 +91,7 @@ fn leader_readiness_handles_rollout_and_worker_crash() {
 
     // That image has no shell, so the worker fails at each start. The sidecar runs on.
     let crashing = successor(&namespace, "");
-    namespace.kubectl_stdout(&["set", "image", &format!("pod/{crashing}"), "orders=quorate:0.10.0"]);
+    namespace.kubectl_stdout(&["set", "image", &format!("pod/{crashing}"), "orders=quorate:0.11.0"]);
     successor(&namespace, &crashing);
     eventually("the next leader alone is Ready", TEST_TIMEOUT, || {
         working_leader(&namespace).is_some_and(|leader| leader != crashing && is_alone_ready(&leader))
