@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::{join_all, select_all};
-use quorate::{EndReason, Leadership};
+use quorate::{Cause, EndReason, Leadership};
 use quorate_api::hosting;
 
 /// A non-empty list of leaderships. Each method combines the results of the [`Leadership`] method of the same
@@ -32,7 +32,7 @@ impl Leaderships {
     /// Tells the work to stop. The leases are renewed until they are released.
     pub fn give_up(&self) {
         for leadership in &self.0 {
-            hosting::LeadershipView::of(leadership).give_up(false);
+            hosting::LeadershipView::of(leadership).give_up(Cause::Resigned);
         }
     }
 

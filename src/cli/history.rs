@@ -6,7 +6,7 @@ use clap::Args;
 use quorate_admin::history::{Entry, History, entries};
 use quorate_config::{Config, LoadedConfig, duration};
 use quorate_proto::{Term, whole_ms};
-use quorate_runtime::{Ending, HistoryEntry, WallTime};
+use quorate_runtime::{Cause, HistoryEntry, WallTime};
 use quorate_steering::churn::ChangeKind;
 use quorate_steering::format_gap;
 
@@ -100,7 +100,7 @@ fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 10] {
                 .or_else(leads),
         ),
         or_dash(to.and_then(|to| format_elapsed(*from, to))),
-        or_dash(ended.as_ref().map(|ended| format!("{}{by}{}", ended.word(), exit_details(tenure)))),
+        or_dash(ended.as_ref().map(|ended| format!("{ended}{by}{}", exit_details(tenure)))),
         or_dash(nobody_led_ms.map(format_gap).or_else(gap_between_rows)),
         describe_churn(entry),
         or_dash(tenure.explanation()),
@@ -125,10 +125,10 @@ fn describe_churn(entry: &Entry<'_>) -> String {
 /// The command's exit code and how it was cut off, in parentheses; empty if there is nothing to add to the
 /// reason.
 fn exit_details(tenure: &HistoryEntry) -> String {
-    if tenure.was_container_killed() {
+    if tenure.cause() == Some(Cause::ContainerKilled) {
         return " (container killed)".to_owned();
     }
-    let is_completed = tenure.ended == Some(Ending::Completed);
+    let is_completed = tenure.cause() == Some(Cause::Completed);
     let code = if is_completed { None } else { tenure.exit_code.map(|code| format!("exit code {code}")) };
     let cut_off = tenure.cut_off.as_ref().map(|how| format!("cut off: {how}"));
     let parts: Vec<_> = code.into_iter().chain(cut_off).collect();
@@ -159,7 +159,9 @@ mod tests {
         let table = page.lines().skip_while(|line| !line.starts_with("| `ENDED`")).skip(2);
         let cells = table.map_while(|row| row.split('|').nth(1));
         let words: BTreeSet<_> = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
-        assert_eq!(words, Ending::KNOWN.iter().map(Ending::word).collect());
+        let table = include_str!("../../crates/library/runtime/src/report/history/meaning.rs");
+        let of_causes = table.split("=> (\"").skip(1).filter_map(|row| row.split('"').next());
+        assert_eq!(words, of_causes.chain(["lost", "clock_diverged", "clock_stood"]).collect());
     }
 
     #[test]

@@ -9,7 +9,7 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_host::sync::Mutex;
 use quorate_runtime::{
-    self as driver, CandidateControl, ElectionProgress, ForeignRecord, Leader, Snapshot,
+    self as driver, CandidateControl, Cause, ElectionProgress, ForeignRecord, Leader, Snapshot,
     TRY_LOCK_ROUND_TRIPS, Verifier, VoterStatus,
 };
 use quorate_steering::{JoinedElection, Node};
@@ -89,7 +89,7 @@ impl Election {
         joined: JoinedElection,
         voter_timeout: Duration,
     ) -> (Self, impl Future<Output = ()> + use<>) {
-        joined.task.control.stop_campaigning();
+        joined.task.control.stop_campaigning(Cause::Resigned);
         let inner = SharedElection {
             handle: joined.task.work_handle(),
             verifier: joined.task.verifier.clone(),
@@ -534,7 +534,7 @@ impl<'a> CampaignGuard<'a> {
 impl Drop for CampaignGuard<'_> {
     fn drop(&mut self) {
         if !self.is_won {
-            self.control.stop_campaigning();
+            self.control.stop_campaigning(Cause::Resigned);
         }
     }
 }

@@ -176,7 +176,7 @@ impl Subscription {
     }
 
     fn event(&mut self, event: ElectionEvent, missed: u64) -> Event {
-        let ElectionEvent { id, kind, term, validity_remaining_ms: _, reason, leader } = event;
+        let ElectionEvent { id, kind, term, validity_remaining_ms: _, reason, leader, ended: _ } = event;
         self.last_id = id;
         let election = self.handle.candidate_info().election.clone();
         let reason = reason.map(EventReason::word);

@@ -9,7 +9,7 @@ use quorate_host::clock;
 use quorate_proto::lease::Deadlines;
 use quorate_proto::{EndReason, Term};
 use quorate_redis::{Voter, VoterErrorKind};
-use quorate_runtime::{ElectionSettings, MetricsSink};
+use quorate_runtime::{ElectionSettings, EndCause, MetricsSink};
 use quorate_steering::{ElectionEntry, Node, Preference};
 use tokio::sync::watch;
 
@@ -172,11 +172,13 @@ impl LeadershipView {
     }
 
     /// Begins to give up the leadership. The lease is still renewed until the handover.
-    pub fn give_up(&self, is_process_ending: bool) {
-        if is_process_ending {
-            self.inner.handle.drain();
-        }
-        self.inner.give_up(self.term);
+    pub fn give_up(&self, cause: impl Into<EndCause>) {
+        self.inner.give_up(self.term, cause);
+    }
+
+    /// Shows the candidate as unable to lead, because its process is ending.
+    pub fn drain(&self) {
+        self.inner.handle.drain();
     }
 
     /// Returns when every voter has acknowledged the release, or its timeout has passed.

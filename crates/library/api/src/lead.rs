@@ -8,6 +8,7 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::task::Poll;
 
+use quorate_runtime::Cause;
 use tracing::warn;
 
 use super::election::Election;
@@ -139,6 +140,6 @@ async fn resign_with_warning(leadership: Leadership) {
 impl Drop for ResignOnDrop<'_> {
     fn drop(&mut self) {
         self.0.mark_work_stopped();
-        self.0.inner().give_up(self.0.term());
+        self.0.inner().give_up(self.0.term(), Cause::Resigned);
     }
 }

@@ -11,7 +11,7 @@ use futures_util::future::OptionFuture;
 use quorate_host::clock;
 use quorate_host::sync::Mutex;
 use quorate_proto::{EndReason, Moment, Term};
-use quorate_runtime::{Claim, ElectionProgress};
+use quorate_runtime::{Cause, Claim, ElectionProgress, EndCause};
 use tokio_util::task::AbortOnDropHandle;
 
 pub(super) use self::hold_limit::{HoldLimit, MIN_HEARTBEAT_TIMEOUT};
@@ -263,7 +263,7 @@ impl Leadership {
         let inner = Arc::clone(&self.guard.inner);
         self.mark_work_stopped();
         let mut progress = inner.control.progress();
-        inner.give_up(term);
+        inner.give_up(term, Cause::Resigned);
         drop(self);
         // An error means that the election's task is gone, so there is nothing to wait for.
         let _ = progress.wait_for(|progress| is_done(progress, term)).await;
@@ -302,15 +302,17 @@ impl SharedElection {
             return (!limit.has_passed).then(|| claim.soft.earliest(limit.soft));
         }
         self.slot.end(term, EndReason::Lapsed);
-        self.control.end(term);
+        // The code that has sealed the claim has passed the cause.
+        self.control.end(term, if claim.sealed { Cause::Resigned } else { Cause::Lapsed });
         None
     }
 
     /// Ends this leadership on request: its work must stop, and the lease is released when the last clone is
     /// gone.
-    pub(super) fn give_up(&self, term: Term) {
+    pub(super) fn give_up(&self, term: Term, cause: impl Into<EndCause>) {
+        // In this order, because the work may wake and read or pass a cause at once.
+        self.control.end(term, cause);
         self.slot.end(term, EndReason::Resigned);
-        self.control.end(term);
     }
 
     /// Returns the reason when the work of this leadership must stop, or `None` once the last clone is
@@ -351,7 +353,7 @@ impl Drop for LeadershipGuard {
         let until = promised.into_iter().chain(claimed).reduce(Moment::latest);
         // Call `end` first: after `mark_dropped` another campaign may begin, and a later `end` would stop
         // that campaign.
-        self.inner.control.end(self.term);
+        self.inner.control.end(self.term, Cause::Resigned);
         if is_resigned {
             self.inner.control.expect_release();
         }

@@ -8,7 +8,6 @@ pub mod balance;
 mod candidate;
 mod decision;
 mod digits;
-mod ending;
 mod event;
 mod format;
 mod identity;
@@ -33,7 +32,6 @@ mod words;
 
 pub use candidate::{CHECKS_INVARIANTS, Candidate, KnownVoter, SharedPolls, WaitEstimate};
 pub use decision::{AttemptFailure, Decision, VoterEligibility, WaitReason};
-pub use ending::{Ending, EndingKind};
 pub use event::{
     Action, CandidateSettings, Cooldown, END_REASONS, EndReason, Event, Mismatch, Randomness, RequestId,
     ResetKind, ResetPolicy, VoterIndex, VoterView, end_reason_str,

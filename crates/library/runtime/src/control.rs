@@ -3,6 +3,7 @@
 //! The desired state is a shared value instead of a message. Setting the value never waits, so it works in
 //! `drop`. The election's task acts on the latest value.
 
+pub(crate) mod cause_slot;
 pub(crate) mod inbox;
 pub(crate) mod resigner;
 pub(crate) mod verify;
@@ -13,7 +14,9 @@ use quorate_proto::Term;
 use quorate_redis::CrashedLeader;
 use tokio::sync::watch;
 
+use self::cause_slot::EndCause;
 use self::inbox::{Inbox, InboxReader};
+use crate::report::history::Cause;
 
 /// Whether and when a candidate should lead, as requested through [`CandidateControl`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,6 +46,17 @@ pub enum Absence {
     Requested,
     /// The process has resigned, because it could not write its status file.
     StatusFileLapsed,
+}
+
+impl Absence {
+    /// The cause of a leadership that this absence ends.
+    #[must_use]
+    pub fn cause(self) -> Cause {
+        match self {
+            Self::Requested => Cause::Operator,
+            Self::StatusFileLapsed => Cause::StatusFile,
+        }
+    }
 }
 
 /// The progress of a campaign or release, as the election's task reports it to the candidate's owner.
@@ -134,13 +148,13 @@ impl CandidateControl {
     }
 
     /// Stops campaigning, and gives up a present attempt or leadership.
-    pub fn stop_campaigning(&self) {
-        self.inbox.change_desired(|desired| desired.campaign = false);
+    pub fn stop_campaigning(&self, cause: Cause) {
+        self.inbox.request_end(None, cause.into(), |desired| desired.campaign = false);
     }
 
     /// Ends the leadership of `term` if it is still running, and stops campaigning until [`Self::campaign`].
-    pub fn end(&self, term: Term) {
-        self.inbox.change_desired(|desired| {
+    pub fn end(&self, term: Term, cause: impl Into<EndCause>) {
+        self.inbox.request_end(Some(term), cause.into(), |desired| {
             *desired = DesiredState {
                 campaign: false,
                 resign_through_term: desired.resign_through_term.max(term),
@@ -151,9 +165,16 @@ impl CandidateControl {
 
     /// Ends the leadership of `term` if it is still running, without changing whether the candidate
     /// campaigns.
-    pub fn hand_over(&self, term: Term) {
-        self.inbox
-            .change_desired(|desired| desired.resign_through_term = desired.resign_through_term.max(term));
+    pub fn hand_over(&self, term: Term, cause: impl Into<EndCause>) {
+        self.inbox.request_end(Some(term), cause.into(), |desired| {
+            desired.resign_through_term = desired.resign_through_term.max(term);
+        });
+    }
+
+    /// The cause that counts so far for the end of `term`. `None` if nobody has passed one.
+    #[must_use]
+    pub fn cause_of(&self, term: Term) -> Option<Cause> {
+        self.inbox.cause_of(term)
     }
 
     /// Keeps the candidate out of the election like [`Self::stop_campaigning`], whatever its owner asks for.
@@ -211,11 +232,13 @@ impl CandidateControl {
         self.inbox.expect_release();
     }
 
-    /// A control for tests, which is not connected to an election's task.
+    /// A control for tests of a leader of `term`, which is not connected to an election's task.
     #[cfg(any(test, feature = "test-support"))]
     #[must_use]
-    pub fn detached() -> Self {
-        Self::new().0
+    pub fn detached(term: Term) -> Self {
+        let (control, _) = Self::new();
+        control.inbox.begin_term(term);
+        control
     }
 
     /// Subscribes to the election's progress. The channel closes when the election's task ends.

@@ -46,7 +46,6 @@ use self::diagnostics::inertness::ReportedInertReasons;
 use self::diagnostics::loop_delay::{LoopDelay, MIN_STALL};
 use self::diagnostics::predecessor::Predecessor;
 use self::diagnostics::quorum_log::QuorumLog;
-use self::diagnostics::renewal_evidence::RenewalEvidence;
 use self::diagnostics::reporter::Reporter;
 use self::diagnostics::wait_report::WaitReport;
 pub(super) use self::event_loop::{EventLoop, run};
@@ -117,7 +116,6 @@ struct Driver<W> {
     reporter: Reporter,
     predecessor: Predecessor,
     loop_delay: LoopDelay,
-    renewal_evidence: RenewalEvidence,
     inertness: ReportedInertReasons,
     waits: WaitReport,
     quorum_log: QuorumLog,
@@ -166,7 +164,6 @@ impl<W: Work> Driver<W> {
             reporter: Reporter::new(handle, voter_health, metrics_sink, progress, lock_log),
             predecessor: Predecessor::new(Arc::clone(&candidate_info.voters), timing.ttl),
             loop_delay: LoopDelay::new(now),
-            renewal_evidence: RenewalEvidence::default(),
             inertness: ReportedInertReasons::default(),
             waits: WaitReport::default(),
             quorum_log: QuorumLog::default(),
@@ -236,13 +233,11 @@ impl<W: Work> Driver<W> {
             self.reporter.count(MetricEvent::LoopDelay(delay));
         }
         let timing = &self.core.settings().timing;
-        self.renewal_evidence.record_delay(delay, timing);
+        self.leadership.evidence.record_delay(delay, timing);
 
-        let Some(term) = self.leadership.term() else { return };
-        let handle = &self.reporter.handle;
-        let names = handle.candidate_info().voters.names();
-        if let Some(cause) = self.renewal_evidence.judge_if_overdue(now, timing, names) {
-            handle.for_steering().record_cause(term, cause, None);
+        if self.leadership.is_leading() {
+            let names = self.reporter.handle.candidate_info().voters.names();
+            self.leadership.evidence.judge_if_overdue(now, timing, names);
         }
     }
 
@@ -260,7 +255,7 @@ impl<W: Work> Driver<W> {
         while let Some(action) = self.core.poll_action() {
             self.execute_action(now, &action, &mut confirms_sent_to);
         }
-        self.renewal_evidence.record_confirms_sent(confirms_sent_to);
+        self.leadership.evidence.record_confirms_sent(confirms_sent_to);
         if !verifies
             && !confirms_sent_to.is_empty()
             && self.core.list().for_leases().is_quorum(confirms_sent_to)

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorate_proto::{Term, words};
-use quorate_runtime::{Cause, CauseLabel, Ending, EndingKind, HistoryEntry, WallTime};
+use quorate_runtime::{CauseLabel, ChurnRule, HistoryEntry, WallTime};
 
 pub use self::pods::revision_in_pod_name;
 
@@ -55,7 +55,7 @@ words! {
         Fault = "fault",
         /// An operator chose another leader.
         Switchover = "switchover",
-        /// A pod stopped leading outside a rollout: it was evicted, deleted or restarted, or it resigned.
+        /// A pod stopped leading outside a rollout: it was shut down, it resigned, or its work ended with an error.
         Disruption = "disruption",
         /// One process on a host, or the leaders on all hosts together, stopped cleanly too often.
         RestartLoop = "restartLoop",
@@ -90,7 +90,7 @@ pub fn classify(history: &[HistoryEntry]) -> Vec<Change> {
         }
         if let Some(at) = end_time(tenure) {
             let kind = kind(tenure, history.get(index + 1));
-            changes.push((tenure, Change { term: tenure.term, at, kind, cause: cause_label(tenure, kind) }));
+            changes.push((tenure, Change { term: tenure.term, at, kind, cause: cause_label(tenure) }));
         }
     }
     mark_restart_loops(&mut changes);
@@ -120,9 +120,8 @@ fn mark_restart_loops(changes: &mut [(&HistoryEntry, Change)]) {
     stops.sort_by_key(|(_, change)| change.at);
     stops.windows(LOOP_STOPS).filter(|run| identities(run) > USUAL_HOSTS).for_each(add_if_within_window);
 
-    for (tenure, change) in changes.iter_mut().filter(|(_, change)| looping_terms.contains(&change.term)) {
+    for (_, change) in changes.iter_mut().filter(|(_, change)| looping_terms.contains(&change.term)) {
         change.kind = ChangeKind::RestartLoop;
-        change.cause = cause_label(tenure, change.kind);
     }
 }
 
@@ -133,28 +132,24 @@ fn kind(tenure: &HistoryEntry, next: Option<&HistoryEntry>) -> ChangeKind {
         (Some(_), None) => ChangeKind::Undecided,
         (None, None) => ChangeKind::Restart,
     };
-    match tenure.ended.as_ref().map(Ending::kind) {
-        Some(EndingKind::Fault) => ChangeKind::Fault,
-        Some(EndingKind::Unrecorded) if tenure.is_crash_for_churn(next) => ChangeKind::Fault,
-        Some(EndingKind::Unrecorded | EndingKind::CleanStop) => clean_stop,
-        Some(EndingKind::Switchover) => ChangeKind::Switchover,
-        Some(EndingKind::Planned) | None => ChangeKind::Planned,
+    match tenure.meaning().map(|meaning| meaning.churn) {
+        Some(ChurnRule::Fault) => ChangeKind::Fault,
+        Some(ChurnRule::UnlessRollout) if clean_stop == ChangeKind::Restart => ChangeKind::Fault,
+        Some(ChurnRule::UnlessReleased) if tenure.is_crash_for_churn(next) => ChangeKind::Fault,
+        // A later version has stored this end. An upgrade must not raise alerts, and if the end is a fault, the
+        // candidates of that version export it as one.
+        Some(ChurnRule::UnlessReleased) if !tenure.is_expired() => ChangeKind::Planned,
+        Some(ChurnRule::UnlessRollout | ChurnRule::UnlessReleased | ChurnRule::Stop) => clean_stop,
+        Some(ChurnRule::Switchover) => ChangeKind::Switchover,
+        Some(ChurnRule::Never) | None => ChangeKind::Planned,
     }
 }
 
-fn cause_label(tenure: &HistoryEntry, kind: ChangeKind) -> CauseLabel {
-    match tenure.cause() {
-        Some(Cause::Voters { .. }) => CauseLabel::Voters,
-        Some(Cause::Stall { .. } | Cause::Clock | Cause::ClientLate) => CauseLabel::Stall,
-        Some(Cause::Work { .. } | Cause::Unready | Cause::Stuck | Cause::Exited | Cause::StatusFile) => {
-            CauseLabel::Work
-        }
-        Some(Cause::ContainerKilled | Cause::ClientSilent) => CauseLabel::Killed,
-        Some(Cause::Operator) => CauseLabel::Operator,
-        Some(Cause::Unknown) => CauseLabel::Unknown,
-        _ if kind == ChangeKind::Disruption => CauseLabel::Eviction,
-        _ if kind == ChangeKind::RestartLoop => CauseLabel::Restarts,
-        _ => CauseLabel::Unknown,
+fn cause_label(tenure: &HistoryEntry) -> CauseLabel {
+    let is_in_pod = tenure.revision.is_some() || tenure.rollout.is_some();
+    match tenure.meaning().map_or(CauseLabel::Unknown, |meaning| meaning.label) {
+        CauseLabel::Eviction if !is_in_pod => CauseLabel::Restarts,
+        label => label,
     }
 }
 

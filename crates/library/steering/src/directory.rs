@@ -12,12 +12,11 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
-use quorate_proto::{Moment, Term};
+use quorate_proto::Moment;
 use quorate_redis::{MAX_SLOTS, check_election, slot_name, without_slot};
 use quorate_runtime::{
-    Absence, CandidateControl, CandidateInfo, Cause, ElectionHandle, ElectionProgress, ElectionTask,
-    ElectionView, Ending, FailureCause, MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier,
-    WorkEvent, WorkHandle,
+    Absence, CandidateControl, CandidateInfo, ElectionHandle, ElectionProgress, ElectionTask, ElectionView,
+    FailureCause, MetricEvent, MetricsSink, Resigner, Verifier, WorkEvent, WorkHandle,
 };
 use tokio::sync::watch;
 
@@ -47,7 +46,6 @@ pub struct ElectionEntry {
     /// The election's progress, for callers that wait for a handover.
     pub progress: watch::Receiver<ElectionProgress>,
     control: CandidateControl,
-    steering: SteeringHandle,
     roster: watch::Receiver<Roster>,
 }
 
@@ -74,15 +72,6 @@ impl ElectionEntry {
         LeaderWork::published(self.roster.borrow().present(now), self.name(), &leader)
     }
 
-    /// Makes the history show `term` as lapsed, although the lease will be released: the program that held it
-    /// has fallen silent. The leadership ends at `last_keep`. `None` means that the program has come back to delete
-    /// its lease, so that the leadership ends with the release.
-    pub fn record_silent_client(&self, term: Term, last_keep: Option<Moment>) {
-        self.steering.set_handover(term, Ending::Lapsed, None);
-        let cause = if last_keep.is_some() { Cause::ClientSilent } else { Cause::ClientLate };
-        self.steering.record_cause(term, cause, last_keep);
-    }
-
     /// The election's name.
     #[must_use]
     pub fn name(&self) -> &str {
@@ -95,8 +84,11 @@ impl ElectionEntry {
     }
 
     fn set_worker_failure(&self, failure: Option<FailureCause>) {
-        self.work.report(WorkEvent::WorkerFailure(failure));
-        if failure.is_none() { self.control.campaign() } else { self.control.stop_campaigning() }
+        self.work.report(WorkEvent::WorkerUnhealthy(failure.is_some()));
+        match failure {
+            Some(failure) => self.control.stop_campaigning(failure.into()),
+            None => self.control.campaign(),
+        }
     }
 }
 
@@ -173,7 +165,6 @@ impl Directory {
             switchovers,
             progress: election.control.progress(),
             control: election.control.clone(),
-            steering: election.steering_handle(),
             roster: self.shared.roster.subscribe(),
         });
         self.list(Arc::clone(&entry));

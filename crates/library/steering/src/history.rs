@@ -54,9 +54,20 @@ impl StoredEntry for HistoryEntry {
     fn read(note: &Note) -> Option<Self> {
         let mut tenure: Self = serde_json::from_str(&note.text).ok()?;
         let Self {
-            election, identity, cluster, by, cut_off, revision, job, address, failure_message, ..
+            election,
+            identity,
+            cluster,
+            ended,
+            by,
+            cut_off,
+            revision,
+            job,
+            address,
+            failure_message,
+            ..
         } = &mut tenure;
-        let optional = [cluster, by, cut_off, revision, job, address, failure_message].into_iter().flatten();
+        let optional =
+            [cluster, ended, by, cut_off, revision, job, address, failure_message].into_iter().flatten();
         for text in [election, identity].into_iter().chain(optional) {
             *text = printable(text);
         }
@@ -142,7 +153,7 @@ pub(crate) fn with_inferred_ends(mut all: Vec<HistoryEntry>) -> Vec<HistoryEntry
 mod tests {
     use super::*;
     use quorate_redis::MAX_NOTE_BYTES;
-    use quorate_runtime::{Ending, WallTime};
+    use quorate_runtime::WallTime;
 
     fn at(second: u64) -> WallTime {
         WallTime::after_1970(Duration::from_secs(second))
@@ -155,7 +166,7 @@ mod tests {
             term,
             from: at(term),
             to: to.map(at),
-            ended: to.map(|_| Ending::Resigned),
+            ended: to.map(|_| "resigned".to_owned()),
             ..HistoryEntry::default()
         }
     }
@@ -194,10 +205,10 @@ mod tests {
         let actual: Vec<_> =
             shown.into_iter().map(|one| (one.term, one.to, one.ended_before, one.ended)).collect();
         let expected = [
-            (10, Some(at(11)), None, Some(Ending::Resigned)),
+            (10, Some(at(11)), None, Some("resigned".to_owned())),
             (15, None, None, None),
-            (20, Some(WallTime::from_micros(28_500_000)), None, Some(Ending::Expired)),
-            (30, None, Some(at(40)), Some(Ending::Expired)),
+            (20, Some(WallTime::from_micros(28_500_000)), None, Some("expired".to_owned())),
+            (30, None, Some(at(40)), Some("expired".to_owned())),
             (40, None, None, None),
         ];
         assert_eq!(actual, expected);
@@ -219,7 +230,7 @@ mod tests {
             identity: "\"".repeat(253),
             cluster: Some("\"".repeat(253)),
             term: Term::MAX,
-            ended: Some(Ending::ClockDiverged),
+            ended: Some("clock_diverged".to_owned()),
             by: Some("\"".repeat(1000)),
             nobody_led_ms: Some(1_234_567_890.1),
             exit_code: Some(255),
@@ -241,6 +252,12 @@ mod tests {
             (shown[0].election.len(), shown[0].identity.chars().count()),
             (200, TRUNCATED_IDENTITY_CHARS + 1)
         );
+    }
+
+    #[test]
+    fn stored_word_is_made_printable() {
+        let stored = HistoryEntry { ended: Some("\u{1b}[2J".to_owned()), ..tenure("a", 10, Some(11)) };
+        assert_eq!(merge_history(&[vec![stored.note()]])[0].ended.as_deref(), Some(r"\u{1b}[2J"));
     }
 
     #[test]

@@ -136,7 +136,7 @@ impl Succession<'_> {
             (self.work == WorkOutcome::Ready, self.work.append_work_problem(&took_over))
         } else if is_switchover_target(self.next) || brief.is_some() {
             let why = brief.and_then(|one| one.ended.as_ref());
-            let why = why.map_or_else(String::new, |why| format!(" ({})", why.word()));
+            let why = why.map_or_else(String::new, |why| format!(" ({why})"));
             let now = present.map_or_else(|| "nobody leads now".to_owned(), leads);
             (false, format!("{} took over, but its leadership has ended already{why}: {now}", to.identity))
         } else {
@@ -289,8 +289,7 @@ mod tests {
             nobody_led_ms: gap,
             ..HistoryEntry::default()
         };
-        let history =
-            [tenure("b", 8, Some(quorate_runtime::Ending::Failed), Some(2.5)), tenure("c", 9, None, None)];
+        let history = [tenure("b", 8, Some("failed".to_owned()), Some(2.5)), tenure("c", 9, None, None)];
 
         let shown = |next, present, history| {
             let outcome = Succession { election: "orders", next, present, history, work: WorkOutcome::Ready }

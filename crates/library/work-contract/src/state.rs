@@ -1,6 +1,6 @@
 //! The state of a candidate's work. The lease says who may work; the state says whether the work runs.
 
-use quorate_proto::{Ending, words};
+use quorate_proto::words;
 use serde::{Deserialize, Serialize};
 
 words! {
@@ -47,16 +47,6 @@ pub enum JobEnd {
     Failed,
     /// The job was stopped before it finished.
     Interrupted,
-}
-
-impl From<JobEnd> for Ending {
-    fn from(end: JobEnd) -> Self {
-        match end {
-            JobEnd::Completed => Self::Completed,
-            JobEnd::Failed => Self::Failed,
-            JobEnd::Interrupted => Self::Interrupted,
-        }
-    }
 }
 
 words! {

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use quorate_proto::{Moment, Term, whole_ms};
+use quorate_proto::{Moment, Term};
 
 use crate::{Claim, CutOff, FailureCause, JobEnd, RunResult, WorkState};
 
@@ -20,13 +20,13 @@ pub enum WorkEvent {
     Tried,
     /// Sets whether the work is still being prepared, and so cannot begin yet.
     Preparing(bool),
-    /// Sets how a sidecar's worker fails its health check; `None` while the worker is healthy.
-    WorkerFailure(Option<FailureCause>),
+    /// Sets whether a sidecar's worker fails its health check.
+    WorkerUnhealthy(bool),
     /// Sets whether a leadership has ended, but something that publishes it, such as a pod label, was not
     /// withdrawn in time.
     Stuck(bool),
-    /// The work of a library's leader has sent no heartbeat in this term for this long.
-    Hung(Term, Duration),
+    /// The work of a library's leader has missed its heartbeat.
+    Hung,
     /// The work that hung has returned.
     Returned,
     /// The work of this term has a new state. [`WorkState::Failed`] is final for the term.
@@ -51,23 +51,16 @@ pub enum WorkEvent {
 
 /// All that is known about the work of one election.
 #[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub struct WorkStatus {
     is_preparing: bool,
-    worker_failure: Option<FailureCause>,
+    is_worker_unhealthy: bool,
     is_stuck: bool,
-    /// The latest term in which the work hung.
-    hang: Option<Hang>,
+    is_hanging: bool,
     cooldown_cause: Option<CooldownCause>,
     /// The state of the supervised command. `None` if the candidate has no command, so that only the lease
     /// counts.
     command: Option<Command>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Hang {
-    term: Term,
-    timeout_ms: u64,
-    has_returned: bool,
 }
 
 /// The state of a supervised command that persists across terms.
@@ -122,12 +115,10 @@ impl WorkStatus {
     pub fn apply(&mut self, event: WorkEvent, now: Moment) -> bool {
         match (event, &mut self.command) {
             (WorkEvent::Preparing(value), _) => self.is_preparing = value,
-            (WorkEvent::WorkerFailure(failure), _) => self.worker_failure = failure,
+            (WorkEvent::WorkerUnhealthy(value), _) => self.is_worker_unhealthy = value,
             (WorkEvent::Stuck(value), _) => self.is_stuck = value,
-            (WorkEvent::Hung(term, timeout), _) => {
-                self.hang = Some(Hang { term, timeout_ms: whole_ms(timeout), has_returned: false });
-            }
-            (WorkEvent::Returned, _) => self.hang = self.hang.map(|hang| Hang { has_returned: true, ..hang }),
+            (WorkEvent::Hung, _) => self.is_hanging = true,
+            (WorkEvent::Returned, _) => self.is_hanging = false,
             (WorkEvent::Cooldown(cause), _) => self.cooldown_cause = Some(cause),
             (WorkEvent::CommandExpected, command) => *command = Some(Command::default()),
             (_, None) => {}
@@ -163,7 +154,7 @@ impl WorkStatus {
     /// Whether a sidecar's worker fails its health check.
     #[must_use]
     pub fn is_worker_unhealthy(&self) -> bool {
-        self.worker_failure.is_some()
+        self.is_worker_unhealthy
     }
 
     /// Whether the work of a leadership has ended, but something that publishes the leadership, such as a pod
@@ -176,13 +167,7 @@ impl WorkStatus {
     /// Whether the work has missed its heartbeat, and has not returned since.
     #[must_use]
     pub fn is_hanging(&self) -> bool {
-        self.hang.is_some_and(|hang| !hang.has_returned)
-    }
-
-    /// Whether the work has missed its heartbeat in this term.
-    #[must_use]
-    pub fn has_hung(&self, term: Term) -> bool {
-        self.hang.is_some_and(|hang| hang.term == term)
+        self.is_hanging
     }
 
     /// Whether work could begin: it is not stuck, preparing or unhealthy.
@@ -255,14 +240,10 @@ impl WorkStatus {
         self.work_in_term(term).map_or_default(|work| work.run)
     }
 
-    /// Why the work of this term has failed, unless a later term has begun. A sidecar's worker that is
-    /// unhealthy now counts too.
+    /// Why the command of this term has failed, unless a later term has begun.
     #[must_use]
     pub fn failure(&self, term: Term) -> Option<FailureCause> {
-        if let Some(hang) = self.hang.filter(|hang| hang.term == term) {
-            return Some(FailureCause::NoHeartbeat { ms: hang.timeout_ms });
-        }
-        self.work_in_term(term).map_or(self.worker_failure, |work| work.failure)
+        self.work_in_term(term)?.failure
     }
 
     /// How the job of this term has ended.

@@ -11,8 +11,8 @@ use quorate_host::clock;
 use quorate_proto::{Cooldown, Moment, Now};
 use quorate_redis::{object_name, without_slot};
 use quorate_runtime::{
-    CandidateControl, Claim, CooldownCause, ElectionHandle, FailureCause, MetricEvent, MetricsSink, Resigner,
-    StopDecision, WorkEnd, WorkEvent, WorkHandle, WorkState,
+    CandidateControl, Cause, Claim, CooldownCause, ElectionHandle, FailureCause, MetricEvent, MetricsSink,
+    Resigner, StopDecision, WorkEnd, WorkEvent, WorkHandle, WorkState,
 };
 use quorate_steering::{Directory, Node};
 use quorate_supervisor::command::runner::{Acquire, CommandPlan, NotElectedReason, Report};
@@ -61,9 +61,22 @@ impl LocalElection {
     pub(crate) fn register_command(&self, plan: &CommandPlan) {
         self.handle.report(WorkEvent::CommandExpected);
         if reads_history_first(self.starter, plan.rules.acquire) {
-            self.control.stop_campaigning();
+            self.control.stop_campaigning(Cause::Resigned);
         }
         plan.initial_reports().for_each(|report| self.report(report));
+    }
+
+    /// Why the supervisor hands over, by what it has reported about the command of this term.
+    fn cause_of_handover(&self, has_failed: bool) -> Cause {
+        let work = self.handle.view().work;
+        let term = self.handle.claim().map(|claim| claim.term);
+        if has_failed {
+            term.and_then(|term| work.failure(term)).unwrap_or(FailureCause::Other).into()
+        } else if term.is_some_and(|term| work.run_result(term).exit_code == Some(0)) {
+            Cause::Exited
+        } else {
+            Cause::Resigned
+        }
     }
 }
 
@@ -79,7 +92,7 @@ impl Election for LocalElection {
         match report {
             Report::Preparing(is_preparing) => {
                 handle.report(WorkEvent::Preparing(is_preparing));
-                if is_preparing { control.stop_campaigning() } else { control.campaign() }
+                if is_preparing { control.stop_campaigning(Cause::Resigned) } else { control.campaign() }
             }
             Report::HandOver { pause, has_failed, backoffs: _ } => {
                 if has_failed {
@@ -90,7 +103,7 @@ impl Election for LocalElection {
                 }
                 let cause = if has_failed { CooldownCause::WorkFailed } else { CooldownCause::CommandEnded };
                 handle.report(WorkEvent::Cooldown(cause));
-                resigner.resign(Cooldown::For(pause));
+                resigner.resign(Cooldown::For(pause), self.cause_of_handover(has_failed));
             }
             Report::StartAllowance(time) => handle.report(WorkEvent::StartAllowance(time)),
             Report::Work(term, state) => handle.report(WorkEvent::State(term, state)),

@@ -39,7 +39,7 @@ pub(crate) fn let_standby_give_up(joined: &JoinedElection) {
         loop {
             let leader = handle.view().leader(clock::now().at).and_then(|leader| leader.identity);
             if leader.is_some_and(|identity| identity != info.identity) {
-                resigner.resign(Cooldown::Indefinite);
+                resigner.resign(Cooldown::Indefinite, quorate_runtime::Cause::Resigned);
             }
             tokio::time::sleep(info.ttl / 4).await;
         }

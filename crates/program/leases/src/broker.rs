@@ -399,14 +399,6 @@ impl Shared {
             drop(permit);
             shared.metrics.released(kind, clock::now().at.observer_elapsed(started_at));
             shared.report_lost_or_expired_lease(&held, &lease, kind);
-            if let Some(Some(candidate)) = candidate_guard.as_deref()
-                && lease.stop_reason() == Some(StopReason::Silent)
-            {
-                // A client that deletes its lease late has worked until then.
-                candidate
-                    .entry
-                    .record_silent_client(held.term, (!lease.is_deleted()).then(|| held.last_keep()));
-            }
 
             held.release(leadership).await;
             drop(candidate_guard);

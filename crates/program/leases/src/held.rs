@@ -12,6 +12,7 @@ use quorate_host::sync::Mutex;
 use quorate_host::{clock, random};
 use quorate_proto::lease::{Deadlines, Lease, Promise, StopReason};
 use quorate_proto::{Moment, Term};
+use quorate_runtime::{Cause, EndCause};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -121,9 +122,13 @@ impl HeldLease {
         self.promise(received_at)
     }
 
-    /// The client's last sign of life.
-    pub(super) fn last_keep(&self) -> Moment {
-        *self.last_keep.lock()
+    /// The cause of a lease whose client has sent no `keep` in time. A client that deletes its lease late has worked
+    /// until then.
+    fn cause_of_silence(&self, lease: &Lease) -> EndCause {
+        if lease.is_deleted() {
+            return Cause::ClientLate.into();
+        }
+        EndCause { last_alive: Some(*self.last_keep.lock()), ..Cause::ClientSilent.into() }
     }
 
     pub(super) fn delete(&self) {
@@ -158,11 +163,20 @@ impl HeldLease {
                 if lease.is_deleted() {
                     self.min_hold.wait(leadership).await;
                 }
+                if lease.stop_reason() == Some(StopReason::Silent) {
+                    self.view.give_up(self.cause_of_silence(&lease));
+                }
                 return lease;
             }
 
             if !is_given_up && let Some(reason) = lease.stop_reason() {
-                self.view.give_up(reason == StopReason::Shutdown);
+                if reason == StopReason::Shutdown {
+                    self.view.drain();
+                    self.view.give_up(Cause::Shutdown);
+                } else {
+                    // The election has passed its own cause, and that of a silent client is known only later.
+                    self.view.give_up(Cause::Resigned);
+                }
                 is_given_up = true;
             }
 

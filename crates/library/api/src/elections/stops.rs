@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
+use quorate_runtime::Cause;
 use tokio::runtime::{self, Handle};
 use tokio_util::sync::CancellationToken;
 
@@ -52,8 +53,11 @@ impl StopSender {
 
     /// Sends the `Stop` assignment and returns true, unless the program has ended the leadership by itself.
     pub(super) fn report(&self, reason: EndReason) -> bool {
-        let must_report =
-            reason != EndReason::Resigned || self.inner.handle.view().steering.is_handed_over(self.term);
+        let is_own_end = matches!(
+            self.inner.control.cause_of(self.term),
+            Some(Cause::Resigned | Cause::Error | Cause::Shutdown)
+        );
+        let must_report = reason != EndReason::Resigned || !is_own_end;
         if must_report {
             self.send(reason);
         }

@@ -5,6 +5,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use quorate_proto::EndReason;
+use quorate_runtime::Cause;
 use tokio::sync::{Mutex, mpsc};
 use tokio_util::sync::CancellationToken;
 
@@ -109,7 +110,7 @@ impl ElectionWorker {
             reason = inner.wait_for_stop(term) => reason.is_some_and(|reason| stop.report(reason)),
             () = self.removed.cancelled() => {
                 inner.handle.drain();
-                inner.give_up(term);
+                inner.give_up(term, Cause::Shutdown);
                 stop.send(EndReason::Resigned);
                 true
             }

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_host::{clock, task};
-use quorate_proto::{EndReason, Moment, Term};
-use quorate_runtime::{StopDecision, WorkEvent};
+use quorate_proto::{EndReason, Moment, Term, whole_ms};
+use quorate_runtime::{Cause, FailureCause, StopDecision, WorkEvent};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::instrument::WithSubscriber;
 use tracing::warn;
@@ -121,32 +121,33 @@ impl SharedElection {
 
         // Keep the mutex meanwhile. Otherwise the next campaign could begin first, and `end` would stop it.
         if limit.kind == LimitKind::HeartbeatTimeout {
-            self.handle.report(WorkEvent::Hung(term, limit.length));
+            self.handle.report(WorkEvent::Hung);
         }
         // A process that did not run finds its lease run out, too. The work is not to blame then.
         let has_lapsed =
             self.claim_of(term).is_some_and(|claim| claim.stop_decision(now) == StopDecision::RanOut);
-        let reason = match limit.kind {
-            _ if has_lapsed => EndReason::Lapsed,
-            LimitKind::HoldAtMost => EndReason::HeldTooLong,
-            LimitKind::HeartbeatTimeout => EndReason::NoHeartbeat,
+        let (reason, cause) = match limit.kind {
+            _ if has_lapsed => (EndReason::Lapsed, Cause::Lapsed),
+            LimitKind::HoldAtMost => (EndReason::HeldTooLong, Cause::HeldTooLong),
+            LimitKind::HeartbeatTimeout => {
+                (EndReason::NoHeartbeat, FailureCause::NoHeartbeat { ms: whole_ms(limit.length) }.into())
+            }
         };
         self.slot.end(term, reason);
-        self.control.end(term);
+        self.control.end(term, cause);
         drop(locked);
 
         self.log_passed_limit(limit);
         Some(limit)
     }
 
-    fn log_passed_limit(&self, HoldLimit { term, length, .. }: HoldLimit) {
+    fn log_passed_limit(&self, HoldLimit { term, kind, length, .. }: HoldLimit) {
         let election = &self.handle.candidate_info().election;
-        let has_hung = self.handle.view().work.has_hung(term);
         match self.slot.state() {
             SlotState::Held { ending: Some(EndReason::HeldTooLong), .. } => warn!(%election, term,
                 "the lock ends, because it was held for {length:?} (hold_at_most): its work may hang"),
             SlotState::Held { ending: Some(EndReason::NoHeartbeat | EndReason::Resigned), .. }
-                if has_hung =>
+                if kind == LimitKind::HeartbeatTimeout =>
             {
                 warn!(%election, term,
                     "the leadership ends, because the work sent no heartbeat for {length:?} (heartbeat_timeout); this \

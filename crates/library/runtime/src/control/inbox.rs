@@ -1,6 +1,7 @@
-//! Requests to an election's task: the desired state, resignations and verifications.
+//! Requests to an election's task: the desired state, resignations and verifications, and the cause of each request
+//! that ends a leadership.
 //!
-//! All three kinds share one small allocation and one waker. Separate channels would take more memory than
+//! All kinds share one small allocation and one waker. Separate channels would take more memory than
 //! the rest of the driver, and would all be polled at every wakeup.
 
 use std::future::poll_fn;
@@ -9,11 +10,14 @@ use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use quorate_host::sync::Mutex;
+use quorate_proto::Term;
 use tokio::task::coop::cooperative;
 
+use super::cause_slot::{CauseSlot, EndCause};
 use super::resigner::Resignation;
 use super::verify::VerifyRequest;
 use super::{Absence, DesiredState};
+use crate::report::history::Cause;
 
 /// Sends requests to an election's task. Clones share the inbox.
 #[derive(Clone, Debug)]
@@ -29,6 +33,7 @@ struct InboxState {
     /// See [`super::CandidateControl::set_absence`].
     absence: Option<Absence>,
     resignations: Vec<Resignation>,
+    causes: CauseSlot,
     /// The callers that wait for the next round of verification.
     callers: Vec<VerifyRequest>,
     /// Something was posted since the task last took the desired state.
@@ -64,6 +69,7 @@ impl Inbox {
             desired: DesiredState::INITIAL,
             absence: None,
             resignations: Vec::new(),
+            causes: CauseSlot::default(),
             callers: Vec::new(),
             has_update: false,
             has_defer_update: false,
@@ -84,12 +90,39 @@ impl Inbox {
         self.post(|state| change(&mut state.desired));
     }
 
+    /// Like [`Self::change_desired`], for a change that ends `term`, or else any leadership.
+    pub(crate) fn request_end(
+        &self,
+        term: Option<Term>,
+        cause: EndCause,
+        change: impl FnOnce(&mut DesiredState),
+    ) {
+        self.post(|state| {
+            state.causes.offer(term, cause);
+            change(&mut state.desired);
+        });
+    }
+
+    /// Passes a cause for the end of `term`, or else of any leadership, without requesting that end.
+    pub(crate) fn offer_cause(&self, term: Option<Term>, cause: EndCause) {
+        self.0.lock().causes.offer(term, cause);
+    }
+
+    pub(crate) fn cause_of(&self, term: Term) -> Option<Cause> {
+        self.0.lock().causes.cause_of(term)
+    }
+
     pub(crate) fn absence(&self) -> Option<Absence> {
         self.0.lock().absence
     }
 
     pub(crate) fn set_absence(&self, absence: Option<Absence>) {
-        self.post(|state| state.absence = absence);
+        self.post(|state| {
+            if let Some(absence) = absence {
+                state.causes.offer(None, absence.cause().into());
+            }
+            state.absence = absence;
+        });
     }
 
     pub(crate) fn wake(&self) {
@@ -102,9 +135,17 @@ impl Inbox {
         state.has_defer_update |= std::mem::replace(&mut state.desired.defer, by) != by;
     }
 
-    /// Forgets the requests to end earlier leaderships.
-    pub(crate) fn clear_resigned_term(&self) {
-        self.0.lock().desired.resign_through_term = 0;
+    /// Forgets the requests to end earlier leaderships, and their causes.
+    pub(crate) fn begin_term(&self, term: Term) {
+        let mut state = self.0.lock();
+        state.desired.resign_through_term = 0;
+        let is_end_requested = !state.effective().campaign || !state.resignations.is_empty();
+        state.causes.begin(term, is_end_requested);
+    }
+
+    /// Returns the cause of the leadership that ends now.
+    pub(crate) fn end_term(&self) -> Option<EndCause> {
+        self.0.lock().causes.end()
     }
 
     pub(crate) fn repeats_campaigns(&self) -> bool {
@@ -123,8 +164,9 @@ impl Inbox {
         self.0.lock().expects_release = true;
     }
 
-    pub(crate) fn add_resignation(&self, resignation: Resignation) {
+    pub(crate) fn add_resignation(&self, resignation: Resignation, term: Option<Term>, cause: Cause) {
         self.post(|state| {
+            state.causes.offer(term, cause.into());
             if state.resignations.len() < MAX_RESIGNATIONS {
                 state.resignations.push(resignation);
             }

@@ -3,6 +3,7 @@
 use quorate_proto::{Cooldown, Term};
 
 use super::inbox::Inbox;
+use crate::report::history::Cause;
 
 /// A request to give up a lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,13 +26,13 @@ impl Resigner {
     }
 
     /// Hands over if this candidate leads. Leader or not, the candidate stops campaigning for `cooldown`.
-    pub fn resign(&self, cooldown: Cooldown) {
-        self.inbox.add_resignation(Resignation::Requested(cooldown));
+    pub fn resign(&self, cooldown: Cooldown, cause: Cause) {
+        self.inbox.add_resignation(Resignation::Requested(cooldown), None, cause);
     }
 
     /// Reports that the work of `term` is being stopped at the soft deadline. The leadership then ends, even
     /// if a later renewal succeeds.
     pub fn ran_out(&self, term: Term) {
-        self.inbox.add_resignation(Resignation::RanOut(term));
+        self.inbox.add_resignation(Resignation::RanOut(term), Some(term), Cause::Lapsed);
     }
 }

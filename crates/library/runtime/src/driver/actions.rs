@@ -49,14 +49,12 @@ impl<W: Work> Driver<W> {
                 self.reporter.handle.record_succession(term, self.predecessor.succession(now.at));
                 let (reason, gap) = self.predecessor.take_outcome(now.at);
                 self.leadership.begin(now, ElectionWin { term, until, took, reason, gap }, &self.reporter);
-                self.renewal_evidence.record_election(until, self.reporter.handle.candidate_info(), now.at);
                 self.store_ballot(now);
             }
             Action::Extended { until } => {
                 if let Some(follow_up) = self.leadership.extend(now, until, &self.reporter) {
                     self.follow_ups.push(follow_up);
                 }
-                self.renewal_evidence.record_renewal(until, self.reporter.handle.candidate_info(), now.at);
                 self.store_ballot(now);
             }
             Action::StopWork { reason } => self.stop_work(now, reason),
@@ -226,11 +224,6 @@ impl<W: Work> Driver<W> {
     }
 
     fn ended(&mut self, now: Now, term: Term, reason: EndReason) {
-        if reason == EndReason::Lost {
-            let handle = &self.reporter.handle;
-            let cause = self.renewal_evidence.judge_denial(handle.candidate_info().voters.names());
-            handle.for_steering().record_cause(term, cause, None);
-        }
         let reason = self.leadership.end(now, term, reason, &self.reporter);
         if let Some(ballot) = self.attempts.ballot() {
             let is_released = reason == EndReason::Resigned;

@@ -7,9 +7,12 @@ use std::time::Duration;
 use quorate_proto::{Candidate, EndReason, Moment, Now, Term, whole_ms};
 use quorate_work_contract::Claim;
 
+use super::diagnostics::renewal_evidence::RenewalEvidence;
 use super::diagnostics::renewal_metrics::Renewals;
 use super::diagnostics::reporter::{Reporter, milliseconds};
 use super::follow_ups::FollowUp;
+use crate::report::history::Cause;
+use crate::report::history::meaning::explain;
 use crate::report::metrics_sink::{AttemptResult, ElectionReason, MetricEvent, end_reason_str};
 use crate::work::{BoxFuture, Work};
 
@@ -28,6 +31,7 @@ pub(super) struct Leadership<W> {
     /// Whether the leadership is ending because its soft deadline has passed, instead of on request.
     missed_soft_deadline: bool,
     renewals: Renewals,
+    pub(super) evidence: RenewalEvidence,
 }
 
 enum WorkState {
@@ -61,6 +65,7 @@ impl<W: Work> Leadership<W> {
             is_resigning: false,
             missed_soft_deadline: false,
             renewals: Renewals::new(ttl),
+            evidence: RenewalEvidence::default(),
         }
     }
 
@@ -111,6 +116,7 @@ impl<W: Work> Leadership<W> {
         self.term = Some(term);
         self.missed_soft_deadline = false;
         self.work_state = WorkState::Running;
+        self.evidence.record_election(until, reporter.handle.candidate_info(), now.at);
         if let Some(gap) = gap {
             reporter.handle.record_gap(term, gap);
         }
@@ -149,7 +155,10 @@ impl<W: Work> Leadership<W> {
             reporter.count(MetricEvent::Renewed { took, headroom });
         }
         let claim = reporter.handle.extended(now, until)?;
+        self.evidence.record_renewal(until, claim.sealed, reporter.handle.candidate_info(), now.at);
         if claim.sealed && !before.sealed {
+            reporter.handle.for_work().offer_cause(claim.term, Cause::Lapsed);
+            self.missed_soft_deadline = true;
             // After the hard deadline, watchers consider the leadership over, so the term must not resume.
             tracing::warn!(election = %reporter.election(), term = claim.term,
                 "a renewal was acknowledged too late to continue: handing over");
@@ -225,7 +234,7 @@ impl<W: Work> Leadership<W> {
     ) {
         self.work_state = WorkState::Idle;
         let Some(left) = core.promised_time_remaining(now.at) else {
-            reporter.handle.withdraw(now, reason);
+            self.withdraw(now, reason, reporter);
             return;
         };
         reporter.handle.give_up(now, reason);
@@ -238,7 +247,7 @@ impl<W: Work> Leadership<W> {
     /// reported.
     pub(super) fn end(&mut self, now: Now, term: Term, reason: EndReason, reporter: &Reporter) -> EndReason {
         let reason = self.reported_reason(reason);
-        reporter.handle.withdraw(now, reason);
+        self.withdraw(now, reason, reporter);
         self.term = None;
         self.releasing_term = Some(term);
         if self.renewals.ended() && reason != EndReason::Resigned {
@@ -246,14 +255,33 @@ impl<W: Work> Leadership<W> {
         }
         reporter.count(MetricEvent::Ended(reason));
         let election = reporter.election();
+        // A lock has no entry in the history.
+        let recorded = || {
+            let view = reporter.handle.view();
+            view.steering.ended_term(term).map(|ended| explain(&ended.cause, ended.by.as_deref(), None))
+        };
         if reason == EndReason::Resigned {
-            tracing::info!(%election, term, "releasing");
+            tracing::info!(%election, term, cause = recorded(), "releasing");
         } else {
-            let (cause, next) = explain_loss(reason, reporter);
-            tracing::warn!(%election, term, reason = end_reason_str(reason), cause, next,
-                hint = quorate_host::cpu::throttling(), "lost");
+            let lapse_cause = self.lapse_cause(reason, reporter);
+            let cause = recorded().unwrap_or_else(|| explain(&lapse_cause, None, None));
+            tracing::warn!(%election, term, reason = end_reason_str(reason), cause,
+                next = after_loss(&lapse_cause, reason), hint = quorate_host::cpu::throttling(), "lost");
         }
         reason
+    }
+
+    /// Stops reporting this candidate as leader, and records the cause. Returns `false` if that was done before.
+    pub(super) fn withdraw(&self, now: Now, reason: EndReason, reporter: &Reporter) -> bool {
+        reporter.handle.withdraw(now, reason, self.lapse_cause(reason, reporter)).is_some()
+    }
+
+    /// Why the lease has run out or was lost, if it has.
+    fn lapse_cause(&self, reason: EndReason, reporter: &Reporter) -> Cause {
+        if reason == EndReason::Lapsed && reporter.handle.view().work.is_stuck() {
+            return Cause::Stuck;
+        }
+        self.evidence.cause(reason, reporter.handle.candidate_info().voters.names())
     }
 
     /// The end reason for logs and metrics. A missed deadline is a resignation to the core, but is reported
@@ -263,39 +291,16 @@ impl<W: Work> Leadership<W> {
     }
 }
 
-/// Why a lease was lost, and what happens next, for the log.
-fn explain_loss(reason: EndReason, reporter: &Reporter) -> (String, &'static str) {
-    const ELECTION: &str = "the work stops, and the candidates elect a leader again";
-    let failing = reporter.voters.failing().join(", ");
-
-    let (cause, next) = match reason {
-        EndReason::Lapsed if reporter.handle.view().work.is_stuck() => {
-            ("the lease was not renewed, because the work does not stop", "another candidate may lead now")
+/// What happens after a lease was lost, for the log.
+fn after_loss(cause: &Cause, reason: EndReason) -> &'static str {
+    match cause {
+        Cause::Stuck => "another candidate may lead now",
+        _ if reason == EndReason::Lost => {
+            "the work stops; voters that lost their data elect a leader again after about one TTL"
         }
-        EndReason::Lapsed if failing.is_empty() => (
-            "the lease was not renewed in time: this process was suspended or short of CPU time, or the voters were slow",
-            ELECTION,
-        ),
-        EndReason::Lapsed => {
-            let cause = format!("no majority of voters renewed the lease in time; failing voters: {failing}");
-            return (
-                cause,
-                "the work stops, and the next leader is a candidate that reaches a majority of voters",
-            );
+        Cause::Voters { .. } => {
+            "the work stops, and the next leader is a candidate that reaches a majority of voters"
         }
-        EndReason::Lost => (
-            "a majority of voters no longer holds the lease, as after their restart, flush or failover, or a first backup",
-            "the work stops; voters that lost their data elect a leader again after about one TTL",
-        ),
-        EndReason::ClockDiverged => {
-            ("the lease may have expired unseen: this host was suspended, or its clock was stepped", ELECTION)
-        }
-        EndReason::ClockStood => (
-            "the lease may have expired unseen: this host's clock stood still, as in a paused virtual machine",
-            ELECTION,
-        ),
-        _ => ("the holder gave the lease up", ELECTION),
-    };
-
-    (cause.to_owned(), next)
+        _ => "the work stops, and the candidates elect a leader again",
+    }
 }

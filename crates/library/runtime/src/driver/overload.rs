@@ -265,7 +265,7 @@ impl<W: Work> Driver<W> {
             self.poll_duty.record_resignation();
             // Report the expiry to subscribers now. The core will also end the leadership as lapsed before
             // its next event.
-            if handle.is_watched() && handle.withdraw(now, EndReason::Lapsed).is_some() {
+            if handle.is_watched() && self.leadership.withdraw(now, EndReason::Lapsed, &self.reporter) {
                 self.reporter.count(MetricEvent::Overrun);
             }
         } else if self.poll_duty.has_to_poll() {

@@ -92,7 +92,7 @@ mod tests {
     #[test]
     fn own_holder_outlasts_earlier_release_and_other_requests() {
         let names = HeldNames::default();
-        names.record_held("orders", 8, CandidateControl::detached());
+        names.record_held("orders", 8, CandidateControl::detached(8));
         names.record_released("orders", 7, false);
         names.record_taken("orders");
         assert!(matches!(names.last_use("orders"), Some(LastUse::Held(8, _))));

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::families::MetricResult;
 use super::scrape::Scrape;
-use crate::report::history::{Ending, EndingKind, HistoryEntry};
+use crate::report::history::{ChurnRule, HistoryEntry};
 use crate::state::handle::ElectionHandle;
 
 /// How many of the latest unplanned changes of leader have a series. The voters keep ten leaderships of each
@@ -34,18 +34,21 @@ pub(super) fn add_gauges(scrape: &Scrape<'_>, elections: &[ElectionHandle]) -> M
     scrape.add_by("quorate_unplanned_change_timestamp_seconds", "rank", ranked(latest), "End times of the latest leaderships that ended by a crash, a lost lease, or failed or unready work, from the voters' history (rank 1 is the newest); else 0")?;
 
     let failures = match elections {
-        [only] => end_times(only.view().steering.history.iter().filter(|led| led.ended == Some(Ending::Failed))),
+        [only] => end_times(only.view().steering.history.iter().filter(|led| led.is_failure())),
         _ => RecentEventTimes::default(),
     };
     scrape.add_by("quorate_recent_failure_timestamp_seconds", "rank", ranked(failures), "End times of the latest leaderships of a single election whose work failed, from the voters' history (rank 1 is the newest); else 0")
 }
 
 fn unplanned_ends(history: &[HistoryEntry], ttl: Duration) -> RecentEventTimes {
-    let is_unplanned = |(index, entry): &(usize, &HistoryEntry)| match entry.ended.as_ref().map(Ending::kind)
+    let is_unplanned = |(index, entry): &(usize, &HistoryEntry)| match entry
+        .meaning()
+        .map(|meaning| meaning.churn)
     {
-        Some(EndingKind::Fault) => true,
-        Some(EndingKind::Unrecorded) => entry.is_crash_for_unplanned_changes(history.get(index + 1), ttl),
-        Some(EndingKind::Planned | EndingKind::Switchover | EndingKind::CleanStop) | None => false,
+        Some(ChurnRule::Fault) => true,
+        Some(ChurnRule::UnlessRollout) => entry.rollout != Some(true),
+        Some(ChurnRule::UnlessReleased) => entry.is_crash_for_unplanned_changes(history.get(index + 1), ttl),
+        Some(ChurnRule::Never | ChurnRule::Switchover | ChurnRule::Stop) | None => false,
     };
     end_times(history.iter().enumerate().filter(is_unplanned).map(|(_, entry)| entry))
 }

@@ -9,7 +9,7 @@ use quorate_testkit::manual::sync_page;
 
 use super::*;
 use crate::{
-    AttemptResult, CandidateInfo, DriverHandle, ElectionReason, Ending, HistoryEntry, Margins, MetricEvent,
+    AttemptResult, CandidateInfo, DriverHandle, ElectionReason, HistoryEntry, Margins, MetricEvent,
     VoterErrorKind, WallTime,
 };
 
@@ -224,7 +224,7 @@ fn slot_holder_does_not_count_free_slots_in_leaderless_metric() {
 fn ended(second: u64, why: &str) -> HistoryEntry {
     HistoryEntry {
         to: Some(WallTime::after_1970(Duration::from_secs(second))),
-        ended: Some(Ending::from_word(why)),
+        ended: Some(why.to_owned()),
         ..HistoryEntry::default()
     }
 }

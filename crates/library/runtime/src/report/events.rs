@@ -1,11 +1,13 @@
 //! The JSON types of events on `/watch`, and of leaders and transitions in `/status`.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use quorate_proto::{EndReason, Term, end_reason_str, words};
 use serde::{Deserialize, Serialize, Serializer};
 
+use super::history::EndedTerm;
 use super::metrics_sink::ElectionReason;
 
 /// A description of a leader. Only the term is authoritative: the leader reports the other details itself.
@@ -202,6 +204,9 @@ pub struct ElectionEvent {
     pub reason: Option<EventReason>,
     /// Who leads now, as far as this candidate knows.
     pub leader: Option<Leader>,
+    /// The end that this event reports, for the history. `None` for other events, and for a lock.
+    #[serde(skip)]
+    pub ended: Option<Arc<EndedTerm>>,
 }
 
 /// A recent change of the election's state, as listed in `/status`.

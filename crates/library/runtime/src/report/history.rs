@@ -1,18 +1,19 @@
-//! An entry of the history, with a typed ending and real times. Both become text only in JSON, and in the
+//! An entry of the history, with a typed cause and real times. Both become text only in JSON, and in the
 //! public [`Tenure`]. The steering crate stores the entries at the voters.
 
 pub(crate) mod cause;
-mod explanation;
+pub(crate) mod meaning;
+mod stored_cause;
 mod wall_time;
 
 use std::time::Duration;
 
 use quorate_proto::Term;
-pub use quorate_proto::{Ending, EndingKind};
-use quorate_work_contract::FailureCause;
+use quorate_work_contract::{FailureCause, RunResult};
 use serde::{Deserialize, Serialize, Serializer};
 
 pub use self::cause::{Cause, CauseLabel};
+pub use self::meaning::{ChurnRule, Meaning};
 pub use self::wall_time::WallTime;
 use super::status::Tenure;
 
@@ -33,6 +34,20 @@ const CONTAINER_KILLED: &str = "container killed";
 /// so themselves.
 const MIN_EXPIRY_MS: f64 = 1000.0;
 
+/// The end of a leadership of this process, with times by the wall clock in microseconds.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EndedTerm {
+    pub(crate) term: Term,
+    pub(crate) from_us: u64,
+    /// When the leadership ended. A suspended process may have noticed the end only later.
+    pub(crate) to_us: u64,
+    pub(crate) word: &'static str,
+    pub(crate) cause: Cause,
+    /// The operator who requested the end.
+    pub(crate) by: Option<String>,
+    pub(crate) run: RunResult,
+}
+
 /// One leadership. The JSON of this struct is the format at the voters.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -47,8 +62,8 @@ pub struct HistoryEntry {
     /// Only ever inferred, from the next entry.
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub ended_before: Option<WallTime>,
-    #[serde(default, with = "ending_word")]
-    pub ended: Option<Ending>,
+    /// The word that is shown for the end. Decisions depend on [`Self::cause`] instead.
+    pub ended: Option<String>,
     pub by: Option<String>,
     pub nobody_led_ms: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -67,10 +82,10 @@ pub struct HistoryEntry {
     pub expired_term: Option<Term>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
-    /// How the work failed, in a fixed sentence. Quorate 0.9.0 stores and reads only this, and no cause.
+    /// How the work failed, in a fixed sentence. Only entries of Quorate 0.10.0 and earlier have it.
     #[serde(rename = "failure", skip_serializing_if = "Option::is_none")]
     pub failure_message: Option<String>,
-    /// The cause, if it does not follow from the other fields. [`Self::cause`] has it in every case.
+    /// The cause as it is stored. [`Self::cause`] also decodes entries that have none.
     #[serde(rename = "cause", default, deserialize_with = "cause::deserialize_if_known")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub recorded_cause: Option<Cause>,
@@ -87,7 +102,7 @@ impl HistoryEntry {
     /// released its lease and could not write. The next two methods tell these apart.
     #[must_use]
     pub fn is_expired(&self) -> bool {
-        self.ended == Some(Ending::Expired)
+        self.ended.as_deref() == Some(Meaning::of(&Cause::Unknown).word)
     }
 
     /// The rule of churn: an expired leader has crashed, unless its successor has seen a release or took over
@@ -119,7 +134,7 @@ impl HistoryEntry {
         let gap = next.nobody_led_ms.map(|ms| Duration::from_secs_f64(ms.clamp(0.0, 1e12) / 1e3));
         self.to = gap.and_then(|gap| next.from.since_1970().checked_sub(gap)).map(WallTime::after_1970);
         self.ended_before = self.to.is_none().then_some(next.from);
-        self.ended = Some(Ending::Expired);
+        self.ended = Some(Meaning::of(&Cause::Unknown).word.to_owned());
     }
 
     /// Counts the time without a leader from the last sign of life of the `previous` leader's client. This leader
@@ -139,46 +154,48 @@ impl HistoryEntry {
         }
     }
 
-    /// Whether the leadership ended because the leader's container was killed.
-    #[must_use]
-    pub fn was_container_killed(&self) -> bool {
-        self.cut_off.as_deref() == Some(CONTAINER_KILLED)
+    /// Records the end of this process's own leadership.
+    pub fn record_end(&mut self, EndedTerm { to_us, word, cause, by, run, .. }: &EndedTerm) {
+        self.to = Some(WallTime::from_micros(*to_us));
+        self.ended = Some((*word).to_owned());
+        self.recorded_cause = Some(cause.clone());
+        self.by.clone_from(by);
+        self.exit_code = run.exit_code;
+        self.cut_off = run.cut_off.map(|how| how.word().to_owned());
     }
 
     /// Records that the leader's container was killed soon after `last_renewal`, which is a fault.
     pub fn end_as_killed_container(&mut self, last_renewal: WallTime) {
         self.to = Some(last_renewal);
-        self.ended = Some(Ending::Lapsed);
+        self.ended = Some(Meaning::of(&Cause::ContainerKilled).word.to_owned());
+        self.recorded_cause = Some(Cause::ContainerKilled);
         self.cut_off = Some(CONTAINER_KILLED.to_owned());
     }
 
     /// What caused the end of the leadership; `None` if it has not ended.
     #[must_use]
     pub fn cause(&self) -> Option<Cause> {
-        let ending = self.ended.as_ref()?;
-        if let Some(cause) = &self.recorded_cause {
-            return Some(cause.clone());
-        }
-        let failure = self.failure_message.as_deref().and_then(failure_from_message);
-        Some(match ending {
-            Ending::Lapsed if self.was_container_killed() => Cause::ContainerKilled,
-            Ending::Lapsed | Ending::Expired | Ending::Unknown(_) => Cause::Unknown,
-            Ending::Lost => Cause::UNNAMED_VOTERS,
-            Ending::ClockDiverged | Ending::ClockStood => Cause::Clock,
-            Ending::Unready => Cause::Unready,
-            Ending::Pause | Ending::Switchover => Cause::Operator,
-            Ending::Failback | Ending::Balance | Ending::Trial | Ending::Completed => Cause::Planned,
-            Ending::Failed => {
-                let exit = self.exit_code.filter(|&code| code != 0).map(|code| FailureCause::Exit { code });
-                Cause::Work { failure: failure.or(exit).unwrap_or(FailureCause::Other) }
-            }
-            Ending::Shutdown | Ending::Resigned | Ending::Interrupted => match (failure, self.rollout) {
-                (Some(failure), _) => Cause::Work { failure },
-                (None, Some(true)) => Cause::Rollout,
-                _ if *ending == Ending::Resigned && self.exit_code == Some(0) => Cause::Exited,
-                (None, Some(false)) => Cause::Eviction,
-                (None, None) => Cause::Stopped,
-            },
+        Some(stored_cause::decode(self, self.ended.as_ref()?))
+    }
+
+    /// What follows from the cause; `None` if the leadership has not ended.
+    #[must_use]
+    pub fn meaning(&self) -> Option<Meaning> {
+        self.cause().as_ref().map(Meaning::of)
+    }
+
+    /// Whether the leadership has ended with a failure of its work.
+    #[must_use]
+    pub fn is_failure(&self) -> bool {
+        self.meaning().is_some_and(|meaning| meaning.is_failure)
+    }
+
+    /// Why the leadership ended, as a sentence without a capital or a full stop. `None` if it has not ended.
+    #[must_use]
+    pub fn explanation(&self) -> Option<String> {
+        Some(match self.cause()? {
+            Cause::Unknown if !self.is_expired() => "unknown to this version of Quorate".to_owned(),
+            cause => meaning::explain(&cause, self.by.as_deref(), self.rollout),
         })
     }
 
@@ -187,7 +204,11 @@ impl HistoryEntry {
     pub fn to_tenure(&self) -> Tenure {
         let cause = self.cause();
         let failure = match &cause {
-            Some(Cause::Work { failure }) if is_worth_recording(*failure) => Some(failure.message()),
+            Some(Cause::Work { failure: FailureCause::Exit { .. } | FailureCause::Other }) => {
+                self.failure_message.clone()
+            }
+            Some(Cause::Work { failure }) => Some(failure.message()),
+            Some(Cause::HeldTooLong) => Some(FailureCause::HeldTooLong.message()),
             _ => self.failure_message.clone(),
         };
         Tenure {
@@ -198,7 +219,7 @@ impl HistoryEntry {
             from: self.from.to_string(),
             to: self.to.map(|time| time.to_string()),
             ended_before: self.ended_before.map(|time| time.to_string()),
-            ended: self.ended.as_ref().map(|ending| ending.word().to_owned()),
+            ended: self.ended.clone(),
             by: self.by.clone(),
             nobody_led_ms: self.nobody_led_ms,
             exit_code: self.exit_code,
@@ -225,38 +246,6 @@ impl HistoryEntry {
     }
 }
 
-/// Whether a failure says more than the ending and the exit code of its entry.
-pub(crate) fn is_worth_recording(failure: FailureCause) -> bool {
-    !matches!(failure, FailureCause::Exit { .. } | FailureCause::Other)
-}
-
-fn failure_from_message(message: &str) -> Option<FailureCause> {
-    match message {
-        "the postStart hook failed" => Some(FailureCause::PostStartHook),
-        "the startup probe failed" => Some(FailureCause::StartupProbe),
-        "the liveness probe failed" => Some(FailureCause::LivenessProbe),
-        "the health check failed" => Some(FailureCause::HealthCheck { detail: None }),
-        _ => None,
-    }
-}
-
-mod ending_word {
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    use super::Ending;
-    use crate::report::events::printable;
-
-    #[expect(clippy::ref_option, reason = "serde calls it with a reference")]
-    pub(crate) fn serialize<S: Serializer>(ending: &Option<Ending>, to: S) -> Result<S::Ok, S::Error> {
-        ending.as_ref().map(Ending::word).serialize(to)
-    }
-
-    /// The word is untrusted, and is made printable.
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Ending>, D::Error> {
-        Ok(Option::<String>::deserialize(from)?.map(|word| Ending::from_word(&printable(&word))))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
@@ -264,7 +253,7 @@ mod tests {
 
     #[test]
     fn entry_and_tenure_keep_stored_bytes_also_with_ending_of_later_version() {
-        for word in Ending::KNOWN.iter().map(Ending::word).chain(["of a later version"]) {
+        for word in ["shutdown", "failed", "lapsed", "expired", "of a later version"] {
             let stored = format!(
                 r#"{{"election":"a","identity":"b","cluster":"c","term":7,"from":"2026-01-02T03:04:05.000Z","to":"2026-01-02T03:04:06.070Z","ended":"{word}","by":"d","nobodyLedMs":3.1,"exitCode":1,"cutOff":"killed","revision":"e","job":"f","rollout":false,"afterRelease":true,"expiredTerm":6,"address":"g","failure":"h"}}"#
             );
@@ -283,7 +272,7 @@ mod tests {
     #[test]
     fn cause_of_later_version_leaves_entry_readable() {
         for cause in [r#"{"kind":"comet","size":3}"#, r#"{"kind":"stall","ms":"long"}"#, "7", "null"] {
-            assert_eq!(ended("lapsed", &format!(r#","cause":{cause}"#)).cause(), Some(Cause::Unknown));
+            assert_eq!(ended("lapsed", &format!(r#","cause":{cause}"#)).cause(), Some(Cause::Lapsed));
         }
         let extended = ended("lapsed", r#","cause":{"kind":"stall","ms":5,"swapping":true}"#);
         assert_eq!(extended.cause(), Some(Cause::Stall { ms: 5 }));
@@ -308,6 +297,7 @@ mod tests {
             ("failed", r#","exitCode":1,"failure":"the startup probe failed""#, "the startup probe failed"),
             ("shutdown", r#","rollout":false"#, "the pod was evicted"),
             ("shutdown", r#","rollout":true"#, "a rollout replaced the pod"),
+            ("resigned", r#","rollout":false"#, "the leader resigned, and gave no reason"),
             ("resigned", r#","rollout":false,"exitCode":0"#, "exited without an error"),
             ("switchover", r#","by":"ann""#, "ann asked for a switchover"),
             ("comet", "", "unknown to this version"),
@@ -315,11 +305,5 @@ mod tests {
             let explanation = ended(word, fields).explanation().unwrap();
             assert!(explanation.contains(expected), "{word}{fields}: {explanation}");
         }
-    }
-
-    #[test]
-    fn stored_ending_is_made_printable() {
-        let ending = ending_word::deserialize(serde_json::json!("\u{1b}[2J")).unwrap();
-        assert_eq!(ending.unwrap().word(), r"\u{1b}[2J");
     }
 }

@@ -129,6 +129,7 @@ impl ElectionHandle {
         let leader = view.leader(now);
 
         let current = ElectionEvent {
+            ended: None,
             id: view.observations.event_id,
             kind,
             term: leader.as_ref().map(|leader| leader.term),

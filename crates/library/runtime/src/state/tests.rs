@@ -50,6 +50,6 @@ fn stopping_work_after_soft_deadline_logs_jeopardy_once() {
         StopDecision::GivenUp,
         "it was resigned, and did not run out"
     );
-    handle.withdraw(now, EndReason::Lost);
+    handle.withdraw(now, EndReason::Lost, crate::Cause::Lapsed);
     assert_eq!(handle.for_work().seal_past_soft_deadline(past_soft), StopDecision::GivenUp);
 }

@@ -16,8 +16,7 @@ use quorate_proto::{Moment, Now, Term, VoterList, whole_ms};
 use quorate_redis::VoterErrorKind;
 use quorate_work_contract::{Claim, WorkState, WorkStatus};
 
-pub(crate) use self::steering::PendingCause;
-pub use self::steering::{CountedChange, EndedTerm, OtherClusterCandidates, SteeringState};
+pub use self::steering::{CountedChange, OtherClusterCandidates, SteeringState};
 use super::candidate_info::CandidateInfo;
 use super::observed::{Observations, ObservedLeader, Rival};
 use crate::report::events::{Leader, rfc3339};

@@ -135,13 +135,6 @@ impl VoterHealth {
         self.error(voter).is_some()
     }
 
-    /// The voters that have an ongoing error, each with its kind, as in `b (timeout)`.
-    pub(crate) fn failing(&self) -> Vec<String> {
-        let describe =
-            |entry: &VoterEntry| Some(format!("{} ({})", entry.name, entry.details.error_kind?.word()));
-        self.voters.iter().filter_map(describe).collect()
-    }
-
     /// The voter's ongoing error, with its remedy.
     pub(crate) fn error(&self, voter: VoterIndex) -> Option<&str> {
         self.voters.get(voter)?.details.error.as_deref()

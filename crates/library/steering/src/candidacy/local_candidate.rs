@@ -226,7 +226,7 @@ mod tests {
         entries.add(
             EntryId { election: "orders".to_owned(), number: 0 },
             handle.for_steering(),
-            CandidateControl::detached(),
+            CandidateControl::detached(0),
             false,
         );
         entries
@@ -282,7 +282,7 @@ mod tests {
         };
         handle.elected(started_at, 7, started_at.at.plus(AFTER * 3), ElectionReason::Vacant);
         assert!(!wants_back(Duration::ZERO) && !wants_back(AFTER * 2), "it leads");
-        handle.withdraw(after(AFTER * 2), EndReason::Lost);
+        handle.withdraw(after(AFTER * 2), EndReason::Lost, quorate_runtime::Cause::Lapsed);
         assert!(!wants_back(AFTER * 2) && !wants_back(AFTER * 2 + TTL));
         assert!(wants_back(AFTER * 3));
     }

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use quorate_runtime::{Ending, HistoryEntry};
+use quorate_runtime::{Cause, HistoryEntry};
 use serde::{Deserialize, Serialize};
 
 use super::end_time;
@@ -130,7 +130,7 @@ impl PodStarts {
             .is_some_and(|start| !is_same(start) && start.is_able && stop <= start.at + PROGRESS_DEADLINE);
         // A rollback during a trial starts no pod, because the old pods still run.
         let is_rolled_back = earlier.last().zip(next).is_some_and(|(previous, next)| {
-            previous.ended == Some(Ending::Trial) && next.revision != tenure.revision
+            previous.cause() == Some(Cause::Trial) && next.revision != tenure.revision
         });
         if has_surged || is_rolled_back {
             return Some(true);

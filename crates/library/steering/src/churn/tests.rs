@@ -2,6 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
 
+use quorate_runtime::Cause;
+
 use super::pods::{PodNote, PodStarts};
 use super::tracker::ChurnTracker;
 use super::*;
@@ -23,7 +25,7 @@ fn open_tenure(identity: &str, from: u64) -> HistoryEntry {
 fn ended_tenure(identity: &str, from: u64, to: u64, why: &str) -> HistoryEntry {
     HistoryEntry {
         to: Some(WallTime::from_micros(to * SECOND_US)),
-        ended: Some(Ending::from_word(why)),
+        ended: Some(why.to_owned()),
         ..open_tenure(identity, from)
     }
 }
@@ -167,7 +169,7 @@ fn pod_starts_distinguish_rollouts_from_evictions() {
 #[test]
 fn rollback_during_trial_counts_as_rollout() {
     let mut history = shutdowns(&[("a1", 1), ("b1", 100), ("a1", 110)]);
-    history[0].ended = Some(Ending::Trial);
+    history[0].ended = Some("trial".to_owned());
     assert_eq!(starts(&[("a1", 0), ("b1", 99)], 999).is_rollout(&history, 1), Some(true));
 }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use quorate_host::{clock, task};
 use quorate_proto::Moment;
-use quorate_runtime::{Absence, Cause};
+use quorate_runtime::Absence;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -87,19 +87,12 @@ impl Resignations {
         if entry.control.absence() == absence {
             return;
         }
-        if let Some((absence, term)) = absence.zip(entry.handle.term(clock::now().at)) {
-            let cause = match absence {
-                Absence::Requested => Cause::Operator,
-                Absence::StatusFileLapsed => Cause::StatusFile,
-            };
-            entry.steering.record_cause(term, cause, None);
-        }
         entry.control.set_absence(absence);
         // The election's task sees only the latest absence, and would miss one that is cancelled at once.
-        if absence.is_some()
+        if let Some(absence) = absence
             && let Some(term) = entry.handle.term(clock::now().at)
         {
-            entry.control.hand_over(term);
+            entry.control.hand_over(term, absence.cause());
         }
     }
 

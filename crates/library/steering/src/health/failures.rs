@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorate_proto::Term;
-use quorate_runtime::{Ending, HistoryEntry, WallTime};
+use quorate_runtime::{Cause, HistoryEntry, WallTime};
 use serde::Serialize;
 
 use super::Condition;
@@ -49,7 +49,7 @@ impl RecentFailures {
             let all: Vec<_> = history.iter().filter(|led| is_match(led) && is_shown(led)).collect();
             (all.len() >= min_count).then_some(all)
         };
-        let all = matching(1, has_failed).or_else(|| matching(2, has_exited))?;
+        let all = matching(1, HistoryEntry::is_failure).or_else(|| matching(2, has_exited))?;
         let last = *all.iter().max_by_key(|led| led.term)?;
 
         // Work that keeps failing must outlast its last run by far, or it would seem repaired in each run.
@@ -58,7 +58,7 @@ impl RecentFailures {
         let good_run = MIN_GOOD_RUN.max(last_run.unwrap_or_default().saturating_mul(2));
         let has_run_well = |led: &HistoryEntry| {
             let end = led.to.or((Some(led.term) == working_term).then_some(now));
-            led.ended == Some(Ending::Completed) || end.and_then(|end| end.since(led.from)) >= Some(good_run)
+            led.cause() == Some(Cause::Completed) || end.and_then(|end| end.since(led.from)) >= Some(good_run)
         };
         let should_run = match condition {
             Condition::Led | Condition::Vacant => true,
@@ -83,10 +83,6 @@ impl RecentFailures {
     }
 }
 
-fn has_failed(led: &HistoryEntry) -> bool {
-    matches!(led.ended, Some(Ending::Failed | Ending::Unready)) || led.was_container_killed()
-}
-
 fn has_exited(led: &HistoryEntry) -> bool {
-    led.ended == Some(Ending::Resigned) && led.exit_code == Some(0)
+    led.cause() == Some(Cause::Exited)
 }

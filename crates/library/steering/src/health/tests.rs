@@ -1,7 +1,5 @@
 //! Verdicts on invented elections. Times are seconds since 1970.
 
-use quorate_runtime::Ending;
-
 use super::*;
 
 fn at(second: u64) -> WallTime {
@@ -13,12 +11,12 @@ fn running(from: u64) -> HistoryEntry {
     HistoryEntry { term: from, from: at(from), ..HistoryEntry::default() }
 }
 
-fn ended(from: u64, to: u64, why: Ending) -> HistoryEntry {
-    HistoryEntry { to: Some(at(to)), ended: Some(why), ..running(from) }
+fn ended(from: u64, to: u64, why: &str) -> HistoryEntry {
+    HistoryEntry { to: Some(at(to)), ended: Some(why.to_owned()), ..running(from) }
 }
 
 fn failed(from: u64, to: u64) -> HistoryEntry {
-    HistoryEntry { exit_code: Some(3), ..ended(from, to, Ending::Failed) }
+    HistoryEntry { exit_code: Some(3), ..ended(from, to, "failed") }
 }
 
 fn usual(history: &[HistoryEntry], now: u64) -> Circumstances<'_> {
@@ -51,7 +49,7 @@ fn failure_is_over_once_the_work_has_run_well() {
     let again = [failed(0, 20), failed(21, 41), running(42)];
     assert_eq!([62, 82].map(|now| is_ongoing(&again, now)), [Some(true), Some(false)], "it fails every 20 s");
 
-    assert_eq!(is_ongoing(&[failed(0, 1), ended(2, 3, Ending::Completed)], 4), Some(false));
+    assert_eq!(is_ongoing(&[failed(0, 1), ended(2, 3, "completed")], 4), Some(false));
     assert_eq!(is_ongoing(&[failed(0, 1)], 9000), Some(true), "nobody has led since");
 
     let work = LeaderWork { state: Some(WorkState::Starting), slow_stop: None };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Term, whole_ms};
 use quorate_redis::{MAX_NOTES, VoterError, without_slot};
-use quorate_runtime::{Ending, Pause, SteeringHandle};
+use quorate_runtime::{Pause, SteeringHandle};
 
 use super::rule::{HandoverDelay, HandoverReason, Placement};
 
@@ -87,9 +87,9 @@ impl ChangeLog {
 
         for (term, Repeated { change: (cause, by), first, count }) in self.handovers.drain(..) {
             if count == 1 {
-                tracing::info!(election = %first, term, cause = cause.ending().word(), by, "handing over");
+                tracing::info!(election = %first, term, cause = cause.word(), by, "handing over");
             } else {
-                tracing::info!(elections = count, cause = cause.ending().word(), by, "handing over");
+                tracing::info!(elections = count, cause = cause.word(), by, "handing over");
             }
         }
 
@@ -114,7 +114,7 @@ pub(crate) fn placement(handle: &SteeringHandle, placement: Placement, delay: Op
         election = %handle.candidate_info().election,
         campaigns,
         defer_ms = campaigns.then(|| whole_ms(defer)),
-        hand_over = hand_over.map(HandoverReason::ending).as_ref().map(Ending::word),
+        hand_over = hand_over.map(HandoverReason::word),
         handover_delay = delay.map(HandoverDelay::word),
         "steering: {}",
         reason.word()

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::Moment;
+use quorate_runtime::EndCause;
 use quorate_runtime::Pause;
 
 use super::change_log::ChangeLog;
@@ -196,8 +197,7 @@ impl Decision<'_> {
 
         entry.last_handover = Some(Handover { term, began: now });
         self.handovers_under_way += 1;
-        entry.handle.set_handover(term, reason.ending(), by.clone());
-        entry.control.hand_over(term);
+        entry.control.hand_over(term, EndCause { by: by.clone(), ..reason.cause().into() });
         self.log.handover(election, term, reason, by);
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_proto::balance::{BalanceAction, MemberId};
 use quorate_proto::{Term, words};
-use quorate_runtime::Ending;
+use quorate_runtime::{Cause, Meaning};
 
 use crate::operator_requests::{Switchover, SwitchoverCause};
 use crate::roster::{CandidateStatus, member_id};
@@ -46,15 +46,20 @@ pub enum HandoverReason {
 }
 
 impl HandoverReason {
-    pub(crate) fn ending(self) -> Ending {
+    pub(crate) fn cause(self) -> Cause {
         match self {
-            Self::Pause => Ending::Pause,
-            Self::Switchover => Ending::Switchover,
-            Self::Failback => Ending::Failback,
-            Self::Balance => Ending::Balance,
-            Self::Trial => Ending::Trial,
-            Self::Unready => Ending::Unready,
+            Self::Pause => Cause::Pause,
+            Self::Switchover => Cause::Switchover,
+            Self::Failback => Cause::Failback,
+            Self::Balance => Cause::Balance,
+            Self::Trial => Cause::Trial,
+            Self::Unready => Cause::Unready,
         }
+    }
+
+    /// The word for the log.
+    pub(crate) fn word(self) -> &'static str {
+        Meaning::of(&self.cause()).word
     }
 }
 

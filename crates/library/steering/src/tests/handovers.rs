@@ -15,7 +15,7 @@ const ELECTIONS: usize = 3 * MAX_CONCURRENT_HANDOVERS;
 /// A process without voters, which the balance has ordered to hand over all its elections.
 struct LeaderFixture {
     elected: Now,
-    handles: Vec<DriverHandle>,
+    handles: Vec<(DriverHandle, CandidateControl)>,
     entries: SteeringEntries,
     requests: KnownRequests,
 }
@@ -29,20 +29,16 @@ impl LeaderFixture {
             let election = format!("shard-{number}");
             let handle = DriverHandle::new(CandidateInfo::example(&election, TTL), elected);
             handle.elected(elected, TERM, elected.at.plus(TTL * 10), ElectionReason::Vacant);
-            entries.add(
-                EntryId { election, number: 0 },
-                handle.for_steering(),
-                CandidateControl::detached(),
-                true,
-            );
-            handles.push(handle);
+            let control = CandidateControl::detached(TERM);
+            entries.add(EntryId { election, number: 0 }, handle.for_steering(), control.clone(), true);
+            handles.push((handle, control));
         }
         entries.iter_mut().for_each(|entry| entry.balance_action = BalanceAction::HandOver);
         Self { elected, handles, entries, requests: KnownRequests::default() }
     }
 
     fn handed_over(&self) -> impl Iterator<Item = &DriverHandle> {
-        self.handles.iter().filter(|handle| handle.view().steering.is_handed_over(TERM))
+        self.handles.iter().filter(|(_, control)| control.cause_of(TERM).is_some()).map(|(handle, _)| handle)
     }
 
     /// Decides so long after the election, and returns how many handovers have begun in all.
@@ -73,7 +69,7 @@ fn handover_counts_towards_concurrency_limit_until_successor_is_observed() {
     assert_eq!(leader.decide(Duration::ZERO), MAX_CONCURRENT_HANDOVERS);
     let now = leader.elected;
     for handle in leader.handed_over() {
-        handle.withdraw(now, EndReason::Resigned);
+        handle.withdraw(now, EndReason::Resigned, quorate_runtime::Cause::Lapsed);
     }
     assert_eq!(leader.decide(Duration::from_secs(1)), MAX_CONCURRENT_HANDOVERS, "nobody leads these yet");
 

@@ -82,16 +82,17 @@ async fn unreadable_roster_does_not_shorten_pause_propagation() {
     // hundred.
     let enough = script_call_count(&servers) + 16;
     eventually("it reads on", || {
-        script_call_count(&servers) >= enough || handle.view().steering.is_handed_over(TERM)
+        script_call_count(&servers) >= enough || joined.task.control.cause_of(TERM).is_some()
     })
     .await;
-    assert!(!handle.view().steering.is_handed_over(TERM));
+    assert_eq!(joined.task.control.cause_of(TERM), None);
 }
 
 /// A leader and other candidates, without voters. Times count from the election, in shortest propagations.
 struct LeaderFixture {
     elected: Now,
     handle: SteeringHandle,
+    control: CandidateControl,
     entries: SteeringEntries,
     requests: KnownRequests,
     is_roster_current: bool,
@@ -109,10 +110,12 @@ impl LeaderFixture {
         let handle = handle.for_steering();
         let mut entries = SteeringEntries::default();
         let id = EntryId { election: "orders".to_owned(), number: 0 };
-        entries.add(id, handle.clone(), CandidateControl::detached(), false);
+        let control = CandidateControl::detached(TERM);
+        entries.add(id, handle.clone(), control.clone(), false);
         Self {
             elected,
             handle,
+            control,
             entries,
             requests: KnownRequests::default(),
             is_roster_current: true,
@@ -153,7 +156,7 @@ impl LeaderFixture {
         };
 
         self.entries.decide(&inputs, &mut ChangeLog::default());
-        self.handle.view().steering.is_handed_over(TERM)
+        self.control.cause_of(TERM).is_some()
     }
 }
 

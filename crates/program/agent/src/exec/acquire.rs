@@ -352,7 +352,7 @@ mod tests {
         let lists = std::sync::Arc::clone(&handle.candidate_info().voters);
         let contender = Contender {
             handle: handle.for_reading(),
-            control: CandidateControl::detached(),
+            control: CandidateControl::detached(0),
             node: Node::new(&[], lists, "quorate", quorate_runtime::admission::Admission::default()),
             runtime: Handle::current(),
             starter: Starter::Host,

@@ -25,7 +25,7 @@ use futures_util::FutureExt;
 use quorate_host::{clock, task};
 use quorate_proto::{Moment, Now, Term, Timing, whole_ms};
 use quorate_redis::VoterErrorKind;
-use quorate_runtime::{Ending, HistoryEntry, HolderInfo, Leader, Phase, Rival, VoterStanding, WallTime};
+use quorate_runtime::{Cause, HistoryEntry, HolderInfo, Leader, Phase, Rival, VoterStanding, WallTime};
 use quorate_steering::{NoteStore, read_history, unreadable_voters};
 use quorate_supervisor::command::runner::{Acquire, NotElectedReason};
 use tokio::task::JoinHandle;
@@ -201,7 +201,7 @@ impl DuplicateRunDetector {
             .runs_of_same_schedule(history.as_ref())
             // A run that has left a daemon behind is `interrupted`, although its Job is complete.
             .find(|run| {
-                run.ended == Some(Ending::Completed) || run.ended.is_some() && run.exit_code == Some(0)
+                run.cause() == Some(Cause::Completed) || run.ended.is_some() && run.exit_code == Some(0)
             })
             .cloned();
         if let Some(run) = completed {
@@ -289,7 +289,7 @@ impl DuplicateRunDetector {
 
     fn suspend_campaign(&mut self) {
         if !matches!(self.state, State::Suspended { .. }) {
-            self.contender.control.stop_campaigning();
+            self.contender.control.stop_campaigning(Cause::Resigned);
         }
         self.state = State::Suspended { is_history_unreadable: false };
     }
@@ -390,7 +390,7 @@ impl DuplicateRunDetector {
     /// Whether this process is meant to repeat the run of `tenure`.
     fn is_retry_of(&self, tenure: &HistoryEntry) -> bool {
         is_earlier_pod_of_own_job(&self.contender.handle, Some(&tenure.identity))
-            || tenure.ended == Some(Ending::Failed)
+            || matches!(tenure.cause(), Some(Cause::Work { .. }))
                 && matches!(self.acquire, Acquire::Once { retries_failures: true, .. })
     }
 

@@ -16,7 +16,7 @@ use quorate_host::clock;
 use quorate_host::sync::Mutex;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_redis::slot_name;
-use quorate_runtime::{BoxFuture, ElectionHandle, Phase, WorkEvent};
+use quorate_runtime::{BoxFuture, Cause, ElectionHandle, Phase, WorkEvent};
 use quorate_supervisor::activity::{Activity, ActivityKind};
 use quorate_supervisor::command::runner::{
     self, Acquire, CommandPlan, ExecOutcome, NotElectedReason, Report,
@@ -146,7 +146,7 @@ impl Slots {
         let is_spare = |slot: &usize| if is_chosen { *slot != won_slot } else { *slot == won_slot };
         for slot in (0..self.all.len()).filter(is_spare) {
             state.is_campaigning[slot] = false;
-            self.all[slot].control.stop_campaigning();
+            self.all[slot].control.stop_campaigning(Cause::Resigned);
         }
         drop(state);
         tracing::debug!(
@@ -210,7 +210,7 @@ impl SlotsBuilder {
     pub(super) fn add(&mut self, election: LocalElection) -> Option<Box<dyn Activity>> {
         let name = &election.handle.candidate_info().election;
         let slot = (0..self.elections.len()).find(|slot| slot_name(&self.name, *slot) == *name)?;
-        election.control.stop_campaigning();
+        election.control.stop_campaigning(Cause::Resigned);
         election.handle.report(WorkEvent::CommandExpected);
         self.elections[slot] = Some(election);
         Some(Box::new(SlotActivity {

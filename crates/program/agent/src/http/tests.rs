@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Now, VoterView};
 use quorate_runtime::{
-    CandidateInfo, DriverHandle, ElectionReason, ElectionSettings, ElectionTask, Margins, VoterState,
+    CandidateInfo, Cause, DriverHandle, ElectionReason, ElectionSettings, ElectionTask, Margins, VoterState,
     WorkEvent,
 };
 use quorate_steering::{Mode, PauseRules};
@@ -165,7 +165,7 @@ async fn livez_ignores_voters_and_fails_past_hard_deadline() {
     assert_eq!(server.code("/livez").await, 200, "no voter has ever answered");
     server.lead_for(MARGINS.fence_margin);
     assert_eq!(server.code("/livez").await, 503, "past hard");
-    server.handle.withdraw(clock::now(), EndReason::Lapsed);
+    server.handle.withdraw(clock::now(), EndReason::Lapsed, Cause::Lapsed);
     assert_eq!(server.code("/livez").await, 200);
 }
 
@@ -203,7 +203,7 @@ async fn readyz_names_role_term_and_quorum() {
     server.lead_for(TTL);
     let term = server.handle.term(clock::now().at).unwrap();
     assert_eq!(body().await, format!("leading term {term}; quorum: 2 of 3 voters respond\n"));
-    server.handle.withdraw(clock::now(), EndReason::Lost);
+    server.handle.withdraw(clock::now(), EndReason::Lost, Cause::Lapsed);
     server.set_reachable(&[1], false);
     assert_eq!(body().await, "standing by; no leader is known; no quorum: 1 of 3 voters respond\n");
 }
@@ -217,10 +217,10 @@ async fn readyz_waits_for_stable_command_run() {
     assert_eq!(server.code("/readyz?role=standby").await, 200);
     server.lead_for(TTL);
     assert_eq!(server.code("/readyz").await, 503, "it may crash at once");
-    server.handle.withdraw(clock::now(), EndReason::Resigned);
+    server.handle.withdraw(clock::now(), EndReason::Resigned, Cause::Lapsed);
     server.lead_since(Duration::from_secs(4));
     assert_eq!(server.code("/readyz").await, 200);
-    server.handle.withdraw(clock::now(), EndReason::Resigned);
+    server.handle.withdraw(clock::now(), EndReason::Resigned, Cause::Lapsed);
     assert_eq!(server.code("/readyz").await, 200, "once is enough");
 }
 
@@ -237,7 +237,7 @@ fn leader_with_unready_work_is_not_ready_while_it_wins_or_loses() {
         });
         while !probes.is_finished() {
             server.lead_for(TTL);
-            server.handle.withdraw(clock::now(), EndReason::Resigned);
+            server.handle.withdraw(clock::now(), EndReason::Resigned, Cause::Lapsed);
         }
     });
 }
@@ -263,7 +263,7 @@ fn each_response_describes_one_instant_while_election_changes() {
             server.set_reachable(&[1], true);
             server.lead_for(WAIT_TIMEOUT);
             server.set_reachable(&[1], false);
-            server.handle.withdraw(clock::now(), EndReason::Resigned);
+            server.handle.withdraw(clock::now(), EndReason::Resigned, Cause::Lapsed);
         }
     });
 }
@@ -295,7 +295,7 @@ async fn watch_streams_ordered_events_including_jeopardy() {
     let now = clock::now();
     server.handle.extended(now, now.at.plus(TTL));
     assert_eq!(watcher.next().await.0, "safe");
-    server.handle.withdraw(clock::now(), EndReason::Resigned);
+    server.handle.withdraw(clock::now(), EndReason::Resigned, Cause::Lapsed);
     let (event, data) = watcher.next().await;
     assert_eq!((event.as_str(), &data["reason"]), ("released", &"resigned".into()));
     let (event, _) = server.watch().await.next().await;
@@ -345,7 +345,7 @@ async fn stalled_watcher_does_not_block_election() {
     reader.next().await;
     for _ in 0..10_000 {
         server.handle.elected(clock::now(), 7, clock::now().at.plus(TTL), ElectionReason::Vacant);
-        server.handle.withdraw(clock::now(), EndReason::Lost);
+        server.handle.withdraw(clock::now(), EndReason::Lost, Cause::Lapsed);
     }
     // The watcher that could not keep up, because this test gave it no time, was cut off.
     assert_eq!(server.code("/leaderz").await, 503);

@@ -1,6 +1,7 @@
-//! Each cause in the history of leaderships names a fault that did occur (docs/reference/churn.md).
+//! Each cause in the history of leaderships names an event that did occur (docs/reference/churn.md).
 //!
-//! An unknown cause is no violation. It counts as an excuse, so that a run reports how often nobody knows.
+//! An unknown cause is no violation. It counts as an excuse, so that a run reports how often nobody knows. An end
+//! for which nobody passes a cause fails an assertion of the runtime.
 
 use std::time::Duration;
 
@@ -28,15 +29,12 @@ struct End<'a> {
 
 pub(super) fn name_real_faults(history: &History, verdict: &mut Verdict) {
     for entry in &history.stored_entries {
-        let cause = match entry.cause() {
-            None | Some(Cause::Planned | Cause::Rollout | Cause::Stopped) => continue,
-            Some(cause) => cause,
-        };
+        let Some(cause) = entry.cause() else { continue };
         let end = End::of(history, entry);
         let unknown = if end.was_killed() { Excuse::UnknownCrash } else { Excuse::UnknownCause };
         verdict.judge(
             Oracle::Cause,
-            (cause == Cause::Unknown).then_some(unknown),
+            matches!(cause, Cause::Unknown | Cause::Lapsed).then_some(unknown),
             end.is_due_to(&cause),
             || {
                 let faults: Vec<_> = end.health.faults_affecting(&end.window).collect();
@@ -78,18 +76,39 @@ impl<'a> End<'a> {
             Cause::Unready => tenure.is_none_or(|tenure| tenure.ready_at.is_none()),
             Cause::ContainerKilled => tenure.is_none() || self.was_killed(),
             Cause::ClientSilent | Cause::ClientLate => history.has_agents && self.may_have_been_silent(),
-            Cause::Eviction => tenure.is_none_or(|tenure| tenure.is_shutdown),
-            Cause::Operator => {
-                let requests = history.commands.iter().filter(|command| {
-                    matches!(command.kind, CommandKind::Pause | CommandKind::Switchover { .. })
-                });
-                let mut times =
-                    requests.map(|command| command.span.start).chain(history.pod_switchovers.clone());
-                times.any(|at| at <= self.window.end)
+            // A name that leaves a set ends as a shutdown does.
+            Cause::Shutdown | Cause::Interrupted => {
+                history.is_set || tenure.is_none_or(|tenure| tenure.is_shutdown) || self.has_exited()
             }
-            // No workload has a status file, or work that is stuck or exits with 0.
+            // An agent's client may stop by its own deadline, which the agent cannot know.
+            Cause::Resigned => {
+                history.has_agents || tenure.is_none_or(|tenure| tenure.loss.is_none() && !tenure.has_failed)
+            }
+            Cause::Pause => self.follows_command(|kind| matches!(kind, CommandKind::Pause)),
+            Cause::Switchover => {
+                self.follows_command(|kind| matches!(kind, CommandKind::Switchover { .. }))
+                    || history.pod_switchovers.iter().any(|at| *at <= self.window.end)
+            }
+            Cause::Balance => history.is_set,
+            Cause::Trial => tenure.is_none_or(|tenure| tenure.revision.is_some()),
+            Cause::Failback | Cause::Completed => tenure.is_none_or(|tenure| !tenure.has_failed),
+            // No workload has a status file, `quorate resign`, or work that is stuck or exits with 0.
             _ => false,
         }
+    }
+
+    fn follows_command(&self, is_match: impl Fn(&CommandKind) -> bool) -> bool {
+        self.history
+            .commands
+            .iter()
+            .any(|command| is_match(&command.kind) && command.span.start <= self.window.end)
+    }
+
+    /// Whether the leader's process has ended soon after the leadership, so that its shutdown may have begun
+    /// while the work was stopping.
+    fn has_exited(&self) -> bool {
+        let exit = self.tenure.and_then(|tenure| self.history.exits.get(&tenure.process));
+        exit.is_some_and(|exit| exit.at <= self.window.end + 2 * self.history.ttl)
     }
 
     fn has_fault(&self, is_match: impl Fn(Fault) -> bool) -> bool {

@@ -7,7 +7,7 @@ use quorate_agent::exec::{Contender, Starter, reads_history_first, wait_for_acqu
 use quorate_config::once;
 use quorate_host::{clock, task};
 use quorate_proto::{EndReason, LeasePolicy};
-use quorate_runtime::{JobEnd, RunResult, WorkEvent, WorkHandle, WorkState};
+use quorate_runtime::{Cause, JobEnd, RunResult, WorkEvent, WorkHandle, WorkState};
 use quorate_steering::{Directory, Mode, Preference};
 use quorate_supervisor::command::runner::Acquire;
 pub use quorate_supervisor::command::runner::NotElectedReason;
@@ -63,7 +63,7 @@ pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<NotElectedReas
     let acquire = Acquire::Once { retries_failures: job.uid.is_some(), has_default_hold: true };
     let starter = Starter::of(handle.candidate_info(), job.uid.is_some(), clock::now().wall_us);
     if reads_history_first(starter, acquire) {
-        control.stop_campaigning();
+        control.stop_campaigning(Cause::Resigned);
     }
     let contender =
         Contender { handle: joined.task.handle.clone(), control, node, runtime: Handle::current(), starter };

@@ -1,6 +1,6 @@
 //! A container that was killed while it led releases that lease when it restarts.
 
-use quorate_runtime::{Ending, HistoryEntry};
+use quorate_runtime::{Cause, HistoryEntry};
 use quorate_sim::oracles::Verdict;
 use quorate_sim::workloads::{config, programs};
 
@@ -120,7 +120,7 @@ fn killed_container_counts_once_as_churn() {
             kill_and_restart(world, 0).await;
             sleep(3 * TTL).await;
             let tenures = read_history(world).await;
-            assert!(tenures.len() == 2 && tenures[0].was_container_killed(), "{tenures:?}");
+            assert!(tenures.len() == 2 && tenures[0].cause() == Some(Cause::ContainerKilled), "{tenures:?}");
         });
         assert_churn(&history, 1);
     }
@@ -142,7 +142,7 @@ fn container_killed_before_its_history_entry_counts_once_as_churn() {
             assert!(next_leader(world).await.1 < 2 * SECOND);
             sleep(3 * TTL).await;
             let tenures = read_history(world).await;
-            assert!(tenures.len() == 2 && tenures[0].was_container_killed(), "{tenures:?}");
+            assert!(tenures.len() == 2 && tenures[0].cause() == Some(Cause::ContainerKilled), "{tenures:?}");
             assert_eq!(tenures[0].identity, "host-0");
         });
         assert_churn(&history, 1);
@@ -164,7 +164,7 @@ fn ending_written_by_leader_survives_restart() {
         kill_and_restart(world, 0).await;
         sleep(2 * TTL).await;
         let tenures = read_history(world).await;
-        assert!(tenures.len() == 1 && tenures[0].ended == Some(Ending::Pause), "{tenures:?}");
+        assert!(tenures.len() == 1 && tenures[0].cause() == Some(Cause::Pause), "{tenures:?}");
     });
     assert_eq!(history.crash_restarts.len(), 1, "the note was gone before the kill");
     assert_churn(&history, 0);

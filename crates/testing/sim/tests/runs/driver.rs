@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use quorate_host::{clock, task};
 use quorate_proto::{EndReason, Term};
 use quorate_runtime::{
-    BoxFuture, CandidateControl, ElectionError, ElectionEvent, ElectionEventKind, ElectionHandle,
+    BoxFuture, CandidateControl, Cause, ElectionError, ElectionEvent, ElectionEventKind, ElectionHandle,
     ElectionReason, MetricEvent, MetricsSink, NoWork, Phase, PromiseHandle, Resigner, Verifier, Work,
 };
 use quorate_sim::workloads::agent;
@@ -110,7 +110,8 @@ fn leader_renews_verifies_and_hands_over_on_shutdown() {
 
 #[test]
 fn lease_expiry_is_recorded_in_metrics_despite_immediate_shutdown() {
-    let give_ups: [fn(&Candidate); 2] = [|it| it.shutdown.cancel(), |it| it.control.stop_campaigning()];
+    let give_ups: [fn(&Candidate); 2] =
+        [|it| it.shutdown.cancel(), |it| it.control.stop_campaigning(Cause::Resigned)];
     for give_up in give_ups {
         run_program(async move |process| {
             let leader = Candidate::start(&process, "one", NoWork);
@@ -132,7 +133,7 @@ fn stalled_stream_delays_handover_by_its_time_and_a_second() {
         let disconnect = CancellationToken::new();
         let promise = candidate.promises.open(term, 2 * SECOND, &disconnect).unwrap();
         let began = time::now();
-        candidate.control.end(term);
+        candidate.control.end(term, Cause::Resigned);
         disconnect.cancelled().await;
         assert!(candidate.promises.open(term, SECOND, &disconnect).is_none());
         drop(promise);
@@ -150,7 +151,7 @@ fn release_is_reported_even_after_reelection() {
         let candidate = Candidate::start(&process, "x", NoWork);
         let term = candidate.elected().await;
         sleep(3 * SECOND).await;
-        candidate.control.end(term);
+        candidate.control.end(term, Cause::Resigned);
         candidate.control.campaign();
         candidate.control.progress().wait_for(|progress| progress.is_settled(term)).await.unwrap();
         assert!(candidate.handle.term(clock::now().at) > Some(term));

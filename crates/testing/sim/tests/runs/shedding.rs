@@ -3,7 +3,7 @@
 use futures_util::future::join_all;
 use quorate_host::{clock, task};
 use quorate_proto::Term;
-use quorate_runtime::{CandidateControl, ElectionEventKind, ElectionHandle, NoWork};
+use quorate_runtime::{CandidateControl, Cause, ElectionEventKind, ElectionHandle, NoWork};
 use quorate_sim::workloads::agent;
 use quorate_steering::{Directory, ElectionSet, Mode, Preference};
 
@@ -100,7 +100,7 @@ fn lease_dropped_under_overload_reports_loss_and_release() {
     run_program_on_joined_voters(async |process| {
         let (_set, leases) = overloaded(&process).await;
         let give_up = async |lease: &Lease| {
-            lease.control.end(lease.term);
+            lease.control.end(lease.term, Cause::Resigned);
             sleep(SECOND).await;
             assert!(lease.holds(), "the release waits for the renewals of others");
             let until = lease.handle.until().unwrap();

@@ -2,7 +2,7 @@
 
 use quorate_admin::switchover::{SwitchoverOptions, switch_over};
 use quorate_host::task;
-use quorate_runtime::NoWork;
+use quorate_runtime::{Cause, NoWork};
 use quorate_sim::workloads::{agent, config};
 use quorate_steering::{Preference, SwitchoverRequest};
 
@@ -91,7 +91,7 @@ fn queued_switchover_survives_failover_during_check_of_target() {
             let (node, _, settings) = agent::node(&process);
             let (joined, entry) =
                 node.join_with_entry(settings, Preference::default(), Arc::new(())).unwrap();
-            joined.task.control.stop_campaigning();
+            joined.task.control.stop_campaigning(Cause::Resigned);
             task::spawn(joined.run(NoWork, process.shutdown.clone()));
             approach_failover(&process.world).await;
             // A standby sees the next leader only at its next poll.

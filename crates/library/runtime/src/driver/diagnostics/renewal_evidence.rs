@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::{Ballot, Moment, Timing, VoterResponse, VoterSet, leader_validity, whole_ms};
+use quorate_proto::{Ballot, EndReason, Moment, Timing, VoterResponse, VoterSet, leader_validity, whole_ms};
 use quorate_redis::VoterErrorKind;
 
 use crate::report::history::Cause;
@@ -29,17 +29,26 @@ pub(crate) struct RenewalEvidence {
     failing: VoterSet,
     /// The voters that were last seen without the lease, also before the last renewal.
     denying: VoterSet,
+    /// Why the last soft deadline was missed, until a renewal lets the work go on.
+    verdict: Option<Cause>,
 }
 
 impl RenewalEvidence {
     /// Begins anew for a leadership that is valid until `until`.
     pub(crate) fn record_election(&mut self, until: Moment, info: &CandidateInfo, now: Moment) {
         self.denying = VoterSet::EMPTY;
-        self.record_renewal(until, info, now);
+        self.record_renewal(until, false, info, now);
     }
 
-    /// Forgets what the renewal that extends the lease to `until` has overcome.
-    pub(crate) fn record_renewal(&mut self, until: Moment, info: &CandidateInfo, now: Moment) {
+    /// Forgets what the renewal that extends the lease to `until` has overcome. A leadership that `is_given_up` keeps its
+    /// verdict.
+    pub(crate) fn record_renewal(
+        &mut self,
+        until: Moment,
+        is_given_up: bool,
+        info: &CandidateInfo,
+        now: Moment,
+    ) {
         let renewed_at = until.minus(leader_validity(info.ttl));
         *self = Self {
             renewed_at,
@@ -48,6 +57,7 @@ impl RenewalEvidence {
             // A stall between the request and its response also shortens the new lease.
             stalled: self.stalled.min(now.leader_elapsed(renewed_at)),
             denying: self.denying,
+            verdict: self.verdict.take().filter(|_| is_given_up),
             ..Self::default()
         };
     }
@@ -88,14 +98,24 @@ impl RenewalEvidence {
         }
     }
 
-    /// Judges the evidence, once, if the soft deadline has passed. `None` also if nothing explains the delay.
-    pub(crate) fn judge_if_overdue(
-        &mut self,
-        now: Moment,
-        timing: &Timing,
-        names: &[Arc<str>],
-    ) -> Option<Cause> {
-        let soft = self.soft.take_if(|soft| !now.is_before(*soft))?;
+    /// Judges the evidence, once, if the soft deadline has passed.
+    pub(crate) fn judge_if_overdue(&mut self, now: Moment, timing: &Timing, names: &[Arc<str>]) {
+        if let Some(soft) = self.soft.take_if(|soft| !now.is_before(*soft)) {
+            self.verdict = self.judge(soft, timing, names);
+        }
+    }
+
+    /// Why the lease has run out or was lost, if it ends for `reason`.
+    pub(crate) fn cause(&self, reason: EndReason, names: &[Arc<str>]) -> Cause {
+        match reason {
+            EndReason::Lost => blame([VoterSet::EMPTY, VoterSet::EMPTY, self.denying], names),
+            EndReason::ClockDiverged | EndReason::ClockStood => Cause::Clock,
+            _ => self.verdict.clone().unwrap_or(Cause::Lapsed),
+        }
+    }
+
+    /// Why the `soft` deadline was missed. `None` if nothing explains the delay.
+    fn judge(&self, soft: Moment, timing: &Timing, names: &[Arc<str>]) -> Option<Cause> {
         // A task that stalls reads no responses, so its voters seem silent. They are at fault only if they had at
         // least half of the time between the next renewal and the deadline.
         let time_to_renew = soft.observer_elapsed(self.renewed_at.plus(timing.renew_interval));
@@ -108,11 +128,6 @@ impl RenewalEvidence {
         let silent = unconfirmed.without(failing).without(self.denying);
         let cause = blame([silent, failing, self.denying.without(failing)], names);
         (cause != Cause::UNNAMED_VOTERS).then_some(cause)
-    }
-
-    /// The cause of a leadership that the voters have denied.
-    pub(crate) fn judge_denial(&self, names: &[Arc<str>]) -> Cause {
-        blame([VoterSet::EMPTY, VoterSet::EMPTY, self.denying], names)
     }
 }
 

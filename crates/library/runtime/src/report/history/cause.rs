@@ -33,6 +33,18 @@ pub enum Cause {
     },
     /// The leader could not trust its clocks.
     Clock,
+    /// The lease was not renewed in time, and the leader has found no fault of the voters or of its host.
+    Lapsed,
+    /// The program that held the lease through an agent sent no `keep` in time, but then released the lease.
+    ClientLate,
+    /// The program that held the lease through an agent stopped sending `keep`.
+    ClientSilent,
+    /// The leader's container was killed, or Quorate in it.
+    ContainerKilled,
+    /// The process of `quorate exec` was killed, and its child process has handed over.
+    Killed,
+    /// The work did not stop, so the leader let its lease expire.
+    Stuck,
     /// The work failed.
     #[non_exhaustive]
     Work {
@@ -41,28 +53,34 @@ pub enum Cause {
     },
     /// The work was not ready for too long.
     Unready,
-    /// The work did not stop, so the leader let its lease expire.
-    Stuck,
-    /// The command of `quorate exec` exited with 0, and the leader handed over.
-    Exited,
+    /// The work of a program with a library ended with an error.
+    Error,
+    /// The leader was told to stop.
+    Shutdown,
+    /// A job was stopped before it had finished.
+    Interrupted,
+    /// A job ran for longer than `--hold-at-most` allows.
+    HeldTooLong,
+    /// An operator asked the leader to resign.
+    Operator,
     /// The leader could not write its status file.
     StatusFile,
-    /// The leader's container was killed, or Quorate in it.
-    ContainerKilled,
-    /// The program that held the lease through an agent stopped sending `keep`.
-    ClientSilent,
-    /// The program that held the lease through an agent sent no `keep` in time, but then gave the lease back.
-    ClientLate,
-    /// An operator asked for a switchover, a pause or a resignation.
-    Operator,
-    /// The leader's pod stopped leading, and no rollout replaced it.
-    Eviction,
-    /// A rollout replaced the leader's pod.
-    Rollout,
-    /// The leader was shut down, or its program resigned.
-    Stopped,
-    /// Quorate arranged the change, or a job was done.
-    Planned,
+    /// The command of `quorate exec` exited with 0, and the leader handed over.
+    Exited,
+    /// The leader's program gave up the leadership, and gave no reason.
+    Resigned,
+    /// An operator chose another leader.
+    Switchover,
+    /// An operator paused the election.
+    Pause,
+    /// A candidate with a higher priority came back.
+    Failback,
+    /// The election moved to a process that led fewer than its share.
+    Balance,
+    /// A new revision took over, to show that it works.
+    Trial,
+    /// A job exited with 0.
+    Completed,
     /// Nobody has recorded a cause that this version of Quorate knows.
     Unknown,
 }
@@ -77,13 +95,13 @@ words! {
         Stall = "stall",
         /// The work failed, exited, hung or was unready.
         Work = "work",
-        /// The leader's container, or the client of an agent, was killed.
+        /// Quorate, its container, or the client of an agent was killed.
         Killed = "killed",
-        /// A pod stopped leading outside a rollout.
+        /// A pod was shut down outside a rollout.
         Eviction = "eviction",
         /// An operator moved the leadership.
         Operator = "operator",
-        /// Processes on hosts stopped cleanly too often.
+        /// Processes on hosts stopped cleanly too often, or a program resigned without a reason.
         Restarts = "restarts",
         /// Nobody knows.
         Unknown = "unknown",
@@ -94,6 +112,12 @@ impl Cause {
     /// The voters were at fault, but their names are not known.
     pub(crate) const UNNAMED_VOTERS: Self =
         Self::Voters { silent: Vec::new(), failing: Vec::new(), denying: Vec::new() };
+}
+
+impl From<FailureCause> for Cause {
+    fn from(failure: FailureCause) -> Self {
+        Self::Work { failure }
+    }
 }
 
 /// Reads a stored cause, which is untrusted. A cause of a later version reads as `None`, so that the rest of its

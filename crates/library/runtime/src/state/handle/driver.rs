@@ -6,23 +6,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_proto::{Ballot, EndReason, Moment, Now, Term, VoterIndex};
-use quorate_work_contract::{Claim, JobEnd};
+use quorate_proto::{Ballot, EndReason, Moment, Now, Term, VoterIndex, end_reason_str};
+use quorate_work_contract::{Claim, FailureCause, JobEnd};
 
 use super::shared::latch_work_tried;
 use super::{ElectionHandle, SharedState, SteeringHandle, WorkHandle};
 use crate::admission::Admission;
+use crate::control::cause_slot::EndCause;
 use crate::control::inbox::Inbox;
 use crate::report::events::{ElectionEventKind, EventReason, Leader};
-use crate::report::history::Succession;
-use crate::report::history::{Cause, Ending, EndingKind, is_worth_recording};
+use crate::report::history::{Cause, EndedTerm, Meaning, Succession};
 use crate::report::metrics_sink::ElectionReason;
 use crate::report::status::InertReason;
 use crate::report::waiting::Wait;
 use crate::state::ballot_store::BallotKeeper;
 use crate::state::candidate_info::CandidateInfo;
 use crate::state::observed::{CandidateActivity, ObservedLeader, VoterState};
-use crate::state::view::{ElectionView, EndedTerm};
+use crate::state::view::ElectionView;
 
 /// The only handle that can begin or extend a leadership. All other handles are created from this handle.
 #[derive(Clone)]
@@ -110,7 +110,7 @@ impl DriverHandle {
     pub fn elected(&self, now: Now, term: Term, until: Moment, why: ElectionReason) {
         let claim = Claim::new(term, now.at, now.wall_us, until, self.candidate_info().margins);
         if let Some(inbox) = self.shared.inbox.get() {
-            inbox.clear_resigned_term();
+            inbox.begin_term(term);
         }
         self.shared.update(|view| {
             latch_work_tried(view, now.at);
@@ -162,17 +162,27 @@ impl DriverHandle {
     }
 
     /// Stops reporting this candidate as leader, then notifies event subscribers. Returns the ended
-    /// leadership's term and deadlines.
+    /// leadership's term and deadlines. `lapse_cause` is the cause if the lease has run out or is lost.
     #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
-    pub fn withdraw(&self, now: Now, reason: EndReason) -> Option<Arc<Claim>> {
+    pub fn withdraw(&self, now: Now, reason: EndReason, lapse_cause: Cause) -> Option<Arc<Claim>> {
         let kind =
             if reason == EndReason::Resigned { ElectionEventKind::Released } else { ElectionEventKind::Lost };
         let claim = self.shared.update(|view| {
             latch_work_tried(view, now.at);
             let claim = view.claim.clone()?;
             // Skip locks, which keep no history. Only elections have `steering` set.
-            if self.shared.steering.get().is_some() {
-                record_end(view, &claim, now, reason);
+            if let (Some(inbox), Some(_)) = (self.shared.inbox.get(), self.shared.steering.get()) {
+                self.shared.record_lapse(&claim, now.at);
+                if reason != EndReason::Resigned {
+                    inbox.offer_cause(Some(claim.term), Cause::Lapsed.into());
+                }
+                let passed = inbox.end_term();
+                debug_assert!(passed.is_some(), "term {} has ended without a cause", claim.term);
+                let mut end = passed.unwrap_or(Cause::Resigned.into());
+                if end.cause == Cause::Lapsed {
+                    end.cause = lapse_cause;
+                }
+                view.steering.ended = Some(Arc::new(ended_term(view, &claim, now, reason, end)));
             }
             if !claim.holds(now.at) {
                 view.observations.mark_polls_outdated();
@@ -286,62 +296,32 @@ impl Deref for DriverHandle {
     }
 }
 
-/// Records for the history how the leadership of `claim` ended. Refines the driver's `reason`.
-fn record_end(view: &mut ElectionView, claim: &Claim, now: Now, reason: EndReason) {
+/// The end of the leadership of `claim`, for the history.
+fn ended_term(view: &ElectionView, claim: &Claim, now: Now, reason: EndReason, end: EndCause) -> EndedTerm {
     let term = claim.term;
-    view.steering.record_lapse(claim, now.at);
     let job = view.work.job_end(term);
-    let (why, by) = match (job, view.steering.handover.clone().filter(|(of, ..)| *of == term)) {
+    let EndCause { cause, by, last_alive } = match (job, view.work.failure(term), &end.cause) {
         // A finished job keeps its result, even if the lease is lost afterwards.
-        (Some(end @ (JobEnd::Completed | JobEnd::Failed)), _) => (end.into(), None),
-        _ if reason != EndReason::Resigned => (reason.into(), None),
-        (_, Some((_, Ending::Lapsed, _))) => (Ending::Lapsed, None),
-        // Work that hangs during a pause, a switchover or a shutdown has failed, too.
-        _ if view.work.has_hung(term) => (Ending::Failed, None),
-        (_, Some((_, ending, by))) => (ending, by),
-        (Some(JobEnd::Interrupted), None) => (Ending::Interrupted, None),
-        _ if view.is_ending => (Ending::Shutdown, None),
-        _ if view.work.is_worker_unhealthy() || view.has_failed_work(clock::now().at) => {
-            (Ending::Failed, None)
-        }
-        _ => (Ending::Resigned, None),
+        (Some(JobEnd::Completed), ..) => Cause::Completed.into(),
+        (Some(JobEnd::Failed), failure, _) => Cause::from(failure.unwrap_or(FailureCause::Other)).into(),
+        // `exec` shuts down whenever it has stopped its job, so the shutdown does not say why.
+        (Some(JobEnd::Interrupted), failure, Cause::Shutdown | Cause::Resigned) => match failure {
+            Some(FailureCause::HeldTooLong) => Cause::HeldTooLong.into(),
+            Some(failure) => Cause::from(failure).into(),
+            None => Cause::Interrupted.into(),
+        },
+        _ => end,
+    };
+    let word = match cause {
+        Cause::Voters { .. } | Cause::Clock if reason != EndReason::Resigned => end_reason_str(reason),
+        Cause::Operator | Cause::StatusFile if job.is_some() => Meaning::of(&Cause::Interrupted).word,
+        _ => Meaning::of(&cause).word,
     };
 
-    let pending = view
-        .steering
-        .pending_cause
-        .take()
-        .filter(|pending| pending.term == term && fits(&pending.cause, &why));
-    let ended_at = pending
-        .as_ref()
-        .and_then(|pending| pending.last_alive)
-        .map_or(claim.until, |at| at.earliest(claim.until));
+    let ended_at = last_alive.map_or(claim.until, |at| at.earliest(claim.until));
     let late_us = u64::try_from(now.at.observer_elapsed(ended_at).as_micros()).unwrap_or(u64::MAX);
     let to_us = now.wall_us.saturating_sub(late_us);
-
-    // The worker next to a sidecar that shuts down is stopping, too, and so fails its health check.
-    let may_blame_work =
-        why == Ending::Failed || why.kind() == EndingKind::CleanStop && !view.work.is_worker_unhealthy();
-    let cause = match why {
-        Ending::Lapsed if view.work.is_stuck() => Some(Cause::Stuck),
-        _ if may_blame_work => {
-            let failure = view.work.failure(term).filter(|&failure| is_worth_recording(failure));
-            failure.map(|failure| Cause::Work { failure })
-        }
-        _ => None,
-    };
-    let cause = cause.or(pending.map(|pending| pending.cause));
-    let run = view.work.run_result(term);
-    view.steering.ended = Some(EndedTerm { term, from_us: claim.since_wall_us, to_us, why, by, run, cause });
-}
-
-/// Whether a pending cause explains this ending. A leader may survive a late renewal, and end for another reason.
-fn fits(cause: &Cause, ending: &Ending) -> bool {
-    match cause {
-        Cause::Operator | Cause::StatusFile => matches!(ending, Ending::Resigned | Ending::Interrupted),
-        Cause::Voters { .. } => matches!(ending, Ending::Lapsed | Ending::Lost),
-        _ => *ending == Ending::Lapsed,
-    }
+    EndedTerm { term, from_us: claim.since_wall_us, to_us, word, cause, by, run: view.work.run_result(term) }
 }
 
 #[cfg(test)]
@@ -381,7 +361,7 @@ mod tests {
             if crashes_after.is_some() {
                 handle.for_work().report(crate::WorkEvent::Crashed(7, 1));
             }
-            handle.withdraw(ended, EndReason::Resigned);
+            handle.withdraw(ended, EndReason::Resigned, Cause::Lapsed);
             assert_eq!(handle.view().has_untried_work(ended.at), is_untried, "{crashes_after:?}");
         }
     }

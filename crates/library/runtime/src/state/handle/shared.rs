@@ -8,13 +8,14 @@ use std::sync::{Arc, MutexGuard, OnceLock};
 use arc_swap::ArcSwapOption;
 use quorate_host::sync::Mutex;
 use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
-use quorate_work_contract::{Claim, WorkEvent};
+use quorate_work_contract::{Claim, StopDecision, WorkEvent};
 use tokio::sync::{broadcast, watch};
 
 use super::{ElectionHandle, EventSink, SteeringHandle};
 use crate::admission::Admission;
 use crate::control::inbox::Inbox;
 use crate::report::events::{ElectionEvent, ElectionEventKind, EventReason};
+use crate::report::history::Cause;
 use crate::state::ballot_store::BallotKeeper;
 use crate::state::candidate_info::CandidateInfo;
 use crate::state::observed::CandidateActivity;
@@ -68,6 +69,16 @@ impl SharedState {
         self.claim.store(view.claim.clone());
     }
 
+    /// Passes a lapse as the cause, if the leadership is given up after its soft deadline. A program of the library
+    /// resigns when its lease runs out, which would otherwise look like a handover.
+    pub(super) fn record_lapse(&self, claim: &Claim, now: Moment) {
+        if claim.stop_decision(now) == StopDecision::RanOut
+            && let Some(inbox) = self.inbox.get()
+        {
+            inbox.offer_cause(Some(claim.term), Cause::Lapsed.into());
+        }
+    }
+
     /// Gives up the claim. Returns the claim for [`Self::log_jeopardy`], if that warning is due.
     pub(super) fn seal(
         self: &Arc<Self>,
@@ -76,7 +87,7 @@ impl SharedState {
         reason: EndReason,
     ) -> Option<Claim> {
         let claim = *view.claim.as_deref()?;
-        view.steering.record_lapse(&claim, now.at);
+        self.record_lapse(&claim, now.at);
         self.set_claim(view, Some(claim.given_up(now.at)));
         view.observations.activity = CandidateActivity::Stopping;
 
@@ -155,8 +166,17 @@ impl SharedState {
 
         let id = view.observations.event_id;
         let validity_remaining_ms = whole_ms(view.remaining(now.at));
-        let event =
-            ElectionEvent { id, kind, term, validity_remaining_ms, reason, leader: view.leader(now.at) };
+        let is_end = matches!(kind, ElectionEventKind::Released | ElectionEventKind::Lost);
+        let ended = view.steering.ended.clone().filter(|_| is_end);
+        let event = ElectionEvent {
+            id,
+            kind,
+            term,
+            validity_remaining_ms,
+            reason,
+            leader: view.leader(now.at),
+            ended,
+        };
 
         if let Some(steering) = steering {
             steering.report(SteeringHandle(ElectionHandle { shared: Arc::clone(self) }), event.clone());

@@ -4,17 +4,17 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use quorate_host::clock;
-use quorate_proto::{Moment, Term};
+use quorate_proto::Term;
 use quorate_work_contract::{WorkEvent, WorkResults};
 
 use super::ElectionHandle;
 use super::shared::latch_work_tried;
 use crate::report::events::ElectionEvent;
-use crate::report::history::{Cause, Ending, HistoryEntry};
+use crate::report::history::HistoryEntry;
 use crate::report::status::Pause;
-use crate::state::view::{CountedChange, OtherClusterCandidates, PendingCause};
+use crate::state::view::{CountedChange, OtherClusterCandidates};
 
-/// Publishes an election's pause, history and handover reasons. Cannot begin, extend or end a leadership.
+/// Publishes an election's pause and history. Cannot begin, extend or end a leadership.
 #[derive(Clone)]
 pub struct SteeringHandle(pub(super) ElectionHandle);
 
@@ -67,23 +67,6 @@ impl SteeringHandle {
     /// Records that the previous process of this container was killed while it led `term`.
     pub fn set_dead_predecessor(&self, term: Term) {
         self.shared.update(|view| view.steering.dead_predecessor = Some(term));
-    }
-
-    /// Records why `term` is handed over, and who requested the handover.
-    pub fn set_handover(&self, term: Term, ending: Ending, by: Option<String>) {
-        self.shared.update(|view| {
-            // During a shutdown, the shutdown remains the reported ending.
-            if !view.is_ending {
-                view.steering.handover = Some((term, ending, by));
-            }
-        });
-    }
-
-    /// Records what is about to end `term`, for the history. `last_alive` is the work's last sign of life, if
-    /// the lease outlasts the work.
-    pub fn record_cause(&self, term: Term, cause: Cause, last_alive: Option<Moment>) {
-        let pending = Box::new(PendingCause { term, cause, last_alive });
-        self.shared.update(|view| view.steering.pending_cause = Some(pending));
     }
 
     /// Returns and resets the results of the work since the last call.

@@ -7,11 +7,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_host::clock;
 use quorate_host::process_local::ProcessLocal;
-use quorate_proto::{EndReason, Now};
+use quorate_proto::{EndReason, Now, Term};
 use quorate_work_contract::{StopDecision, WorkEvent};
 
 use super::shared::latch_work_tried;
 use super::{ElectionHandle, PromiseHandle};
+use crate::control::cause_slot::EndCause;
 
 static ANY_WORK_STUCK: ProcessLocal<AtomicBool> = ProcessLocal::new(AtomicBool::new(false));
 
@@ -22,7 +23,7 @@ pub struct WorkHandle(pub(super) ElectionHandle);
 impl WorkHandle {
     /// Applies the event to the status of the work.
     pub fn report(&self, event: WorkEvent) {
-        if matches!(event, WorkEvent::Stuck(true) | WorkEvent::Hung(..)) {
+        if matches!(event, WorkEvent::Stuck(true) | WorkEvent::Hung) {
             ANY_WORK_STUCK.with(|has| has.store(true, Ordering::Release));
         }
         let now = clock::now().at;
@@ -32,6 +33,13 @@ impl WorkHandle {
         });
         if is_change {
             self.shared.notify_deadlines();
+        }
+    }
+
+    /// Passes a cause for the end of `term`, which other code is ending or about to end.
+    pub fn offer_cause(&self, term: Term, cause: impl Into<EndCause>) {
+        if let Some(inbox) = self.shared.inbox.get() {
+            inbox.offer_cause(Some(term), cause.into());
         }
     }
 

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::{Moment, Term};
-use quorate_work_contract::{Claim, RunResult, StopDecision};
+use quorate_proto::Term;
 
 use crate::report::events::rfc3339;
 use crate::report::history::Succession;
-use crate::report::history::{Cause, CauseLabel, Ending, HistoryEntry};
+use crate::report::history::{CauseLabel, EndedTerm, HistoryEntry};
 use crate::report::status::Pause;
 
 /// How many ended pauses a candidate remembers, as many as the status page draws leaderships.
@@ -34,37 +33,7 @@ pub struct SteeringState {
     /// Whether the last known leader runs in another cluster.
     pub(crate) is_passive: bool,
     /// The last leadership that has ended.
-    pub(crate) ended: Option<EndedTerm>,
-    /// The term that is being handed over, the reason, and who requested the handover.
-    pub(crate) handover: Option<(Term, Ending, Option<String>)>,
-    /// What would have caused the end of the latest term. Boxed, because most terms have none.
-    pub(crate) pending_cause: Option<Box<PendingCause>>,
-}
-
-/// A cause that was noticed before its leadership has ended.
-#[derive(Clone)]
-pub(crate) struct PendingCause {
-    pub(crate) term: Term,
-    pub(crate) cause: Cause,
-    /// The work's last sign of life, if the lease has outlasted the work.
-    pub(crate) last_alive: Option<Moment>,
-}
-
-/// A leadership that has ended, with times by the wall clock in microseconds.
-#[derive(Clone)]
-pub struct EndedTerm {
-    pub(crate) term: Term,
-    pub(crate) from_us: u64,
-    /// When the leadership ended. A suspended process may have noticed the end only later.
-    pub to_us: u64,
-    /// Why the leadership ended.
-    pub why: Ending,
-    /// Who requested the end of the leadership.
-    pub by: Option<String>,
-    /// How the leader's command ended.
-    pub run: RunResult,
-    /// See [`HistoryEntry::recorded_cause`].
-    pub cause: Option<Cause>,
+    pub(crate) ended: Option<Arc<EndedTerm>>,
 }
 
 /// A change of leader, as the metrics show it.
@@ -101,13 +70,6 @@ impl SteeringState {
         self.changes.iter().map(|one| CountedChange { is_churn: one.is_churn && !self.is_passive, ..*one })
     }
 
-    /// Whether `term` is handed over because of a pause, a switchover, a preferred candidate or the
-    /// rebalancing of a set.
-    #[must_use]
-    pub fn is_handed_over(&self, term: Term) -> bool {
-        self.handover.as_ref().is_some_and(|(of, ..)| *of == term)
-    }
-
     /// How the lease came free before `term`. Only the latest term is remembered.
     #[must_use]
     pub fn succession_of(&self, term: Term) -> Option<Succession> {
@@ -128,8 +90,8 @@ impl SteeringState {
 
     /// How the leadership of `term` ended. Only the most recently ended term is remembered.
     #[must_use]
-    pub fn ended_term(&self, term: Term) -> Option<EndedTerm> {
-        self.ended.clone().filter(|ended| ended.term == term)
+    pub(crate) fn ended_term(&self, term: Term) -> Option<&EndedTerm> {
+        self.ended.as_deref().filter(|ended| ended.term == term)
     }
 
     /// Replaces the pause, and remembers when the previous one ended.
@@ -138,13 +100,5 @@ impl SteeringState {
         ended.until = ended.until.min(rfc3339(wall_us));
         let forgotten = (self.past_pauses.len() + 1).saturating_sub(MAX_PAST_PAUSES);
         self.past_pauses = self.past_pauses.iter().skip(forgotten).cloned().chain([ended]).collect();
-    }
-
-    /// Records a leadership as lapsed if it is given up after its soft deadline. A program of the library
-    /// resigns when its lease runs out, which would otherwise look like a handover.
-    pub(crate) fn record_lapse(&mut self, claim: &Claim, now: Moment) {
-        if claim.stop_decision(now) == StopDecision::RanOut {
-            self.handover = Some((claim.term, Ending::Lapsed, None));
-        }
     }
 }

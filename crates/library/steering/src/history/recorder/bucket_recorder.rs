@@ -7,9 +7,7 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_proto::{Moment, Term};
 use quorate_redis::{MAX_NOTES, Note, Scope, Selection};
-use quorate_runtime::{
-    ElectionEvent, ElectionEventKind, EventReason, HistoryEntry, RunResult, SteeringHandle, WallTime,
-};
+use quorate_runtime::{ElectionEvent, ElectionEventKind, HistoryEntry, SteeringHandle};
 
 use super::WRITE_DELAY;
 use super::churn_trackers::{ChurnTrackers, new_tenure};
@@ -100,8 +98,8 @@ impl BucketRecorder {
         let wall_us = clock::now().wall_us;
         let info = handle.candidate_info();
         let view = handle.view();
-        match (event.kind, event.term, event.reason) {
-            (ElectionEventKind::Elected, Some(term), _) => {
+        match (event.kind, event.term) {
+            (ElectionEventKind::Elected, Some(term)) => {
                 let mut tenure =
                     new_tenure(handle, &info.leading(term), view.term_start_us(term).unwrap_or(wall_us));
                 tenure.address.clone_from(&info.address);
@@ -116,26 +114,9 @@ impl BucketRecorder {
                 self.churn_trackers.for_election(&info.election).record_observed(tenure.clone());
                 self.queue(tenure);
             }
-            (
-                ElectionEventKind::Released | ElectionEventKind::Lost,
-                Some(term),
-                Some(EventReason::Ended(reason)),
-            ) => {
+            (_, Some(term)) if let Some(ended) = &event.ended => {
                 let Some(mut led) = self.own_tenures.remove(&(info.election.clone(), term)) else { return };
-                let end = view
-                    .steering
-                    .ended_term(term)
-                    .map(|end| (end.to_us, end.why, end.by, end.run, end.cause));
-                let (to_us, why, by, run, cause) =
-                    end.unwrap_or((wall_us, reason.into(), None, RunResult::default(), None));
-                led.to = Some(WallTime::from_micros(to_us));
-                led.ended = Some(why);
-                led.by = by;
-                led.exit_code = run.exit_code;
-                led.cut_off = run.cut_off.map(|how| how.word().to_owned());
-                led.recorded_cause = cause;
-                led.failure_message = led.to_tenure().failure;
-
+                led.record_end(ended);
                 self.churn_trackers.for_election(&info.election).record_observed(led.clone());
                 self.queue(led);
             }

@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use quorate_host::clock;
 use quorate_proto::VoterSet;
 use quorate_redis::{ScannedElections, SurveyedRecord, VoterErrorKind};
-use quorate_runtime::{Ending, HistoryEntry, HolderInfo};
+use quorate_runtime::{Cause, HistoryEntry, HolderInfo};
 use quorate_steering::{BulkReader, CandidateStatus, ListedSet, OperatorRequests};
 
 use crate::client::AdminClient;
@@ -126,7 +126,7 @@ impl Inventory {
         self.histories
             .get(election)
             .and_then(|all| all.last())
-            .is_some_and(|tenure| tenure.ended == Some(Ending::Pause))
+            .is_some_and(|tenure| tenure.cause() == Some(Cause::Pause))
             && self.requests.pause(election, clock::now().at).is_some()
     }
 

@@ -1,6 +1,6 @@
 //! Tests of the recorder.
 
-use quorate_runtime::{CandidateInfo, DriverHandle, ElectionReason, Ending};
+use quorate_runtime::{CandidateInfo, DriverHandle, ElectionReason, WallTime};
 
 use super::*;
 
@@ -29,14 +29,14 @@ fn history_is_incomplete_until_last_two_leaders_write() {
     let handle = DriverHandle::new(CandidateInfo::example("orders", RETRY_INTERVAL), begun);
     handle.elected(begun, 7, begun.at.plus(RESYNC_INTERVAL), ElectionReason::Vacant);
     let handle = handle.for_steering();
-    let tenure = |term, ended: Option<Ending>| HistoryEntry {
+    let tenure = |term, ended: Option<&str>| HistoryEntry {
         term,
         to: ended.as_ref().map(|_| WallTime::default()),
-        ended,
+        ended: ended.map(str::to_owned),
         ..HistoryEntry::default()
     };
-    let resigned = tenure(5, Some(Ending::Resigned));
-    let expired = tenure(5, Some(Ending::Expired));
+    let resigned = tenure(5, Some("resigned"));
+    let expired = tenure(5, Some("expired"));
     assert!(
         is_history_incomplete(&handle, &[])
             && is_history_incomplete(&handle, std::slice::from_ref(&resigned))
