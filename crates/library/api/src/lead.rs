@@ -16,7 +16,10 @@ use super::error::Error;
 use super::leadership::Leadership;
 
 /// Resigns when it is dropped, without waiting for the voters.
-struct ResignOnDrop<'a>(&'a Leadership);
+struct ResignOnDrop<'a> {
+    leadership: &'a Leadership,
+    cause: Cause,
+}
 
 impl Election {
     /// Runs `work` whenever this candidate leads. The method campaigns, calls `work`, and **drops its
@@ -107,19 +110,22 @@ async fn run_while_allowed<W: Future>(
     work: impl FnOnce(Leadership) -> W,
 ) -> Option<W::Output> {
     // Declared first, so that the guard is dropped after the work.
-    let _resign = ResignOnDrop(leadership);
+    // Until the work ends, only a caller that drops this future can end the leadership, which is a shutdown.
+    let mut resign = ResignOnDrop { leadership, cause: Cause::Shutdown };
     let mut working = pin!(async { work(leadership.clone()).await });
     // Check before each poll of the work: after the process was suspended, the work may wake before the timer
     // of `wait` fires.
     let allowed = poll_fn(|context| {
         if leadership.may_work() { working.as_mut().poll(context).map(Some) } else { Poll::Ready(None) }
     });
-    tokio::select! {
+    let result = tokio::select! {
         // Work that loops on `may_work` also returns when it must stop. Such work has not finished, so
         // discard its result.
         result = allowed => if result.is_some() && leadership.may_work() { result } else { None },
         _ = leadership.wait() => None,
-    }
+    };
+    resign.cause = Cause::Resigned;
+    result
 }
 
 /// Resigns, and warns if the release takes longer than a TTL. A leaked clone of the leadership would keep all
@@ -139,7 +145,7 @@ async fn resign_with_warning(leadership: Leadership) {
 
 impl Drop for ResignOnDrop<'_> {
     fn drop(&mut self) {
-        self.0.mark_work_stopped();
-        self.0.inner().give_up(self.0.term(), Cause::Resigned);
+        self.leadership.mark_work_stopped();
+        self.leadership.give_up(self.cause.clone());
     }
 }

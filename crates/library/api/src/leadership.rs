@@ -5,6 +5,7 @@ mod hold_limit;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::thread;
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
@@ -72,6 +73,8 @@ struct LeadershipGuard {
     term: Term,
     inner: Arc<SharedElection>,
     is_resigned: AtomicBool,
+    /// Whether the work has failed before it was told to stop.
+    has_failed: AtomicBool,
     /// The latest end of the validity that [`Leadership::remaining`] has reported.
     promised: Mutex<Option<Moment>>,
     /// The task that enforces `hold_at_most` or `heartbeat_timeout`.
@@ -84,6 +87,7 @@ impl Leadership {
             term,
             inner,
             is_resigned: AtomicBool::new(false),
+            has_failed: AtomicBool::new(false),
             promised: Mutex::default(),
             limit_timer: OnceLock::new(),
         };
@@ -232,6 +236,29 @@ impl Leadership {
         self.release_lease(ElectionProgress::is_settled).await;
     }
 
+    /// Reports that the work has failed. Call this just before you [`resign`](Self::resign), drop the leadership, or
+    /// return from the work of [`lead`](crate::Election::lead). The history and the churn alert then name an error as
+    /// the cause. A panic that drops the last clone, or that leaves `lead`, needs no such call.
+    ///
+    /// The call stops no work, and delays no campaign. It has no effect once the work has been told to stop, or on a
+    /// lock.
+    ///
+    /// ```
+    /// # use quorate_api as quorate;
+    /// # quorate_testkit::doctest::run(async |urls| {
+    /// # let voters = quorate::Voters::new(urls)?;
+    /// # let mut election = quorate::Election::builder("orders").start(&voters)?;
+    /// let result = election.lead(|leadership| async move {
+    ///     write_orders(leadership.term()).await.inspect_err(|_| leadership.fail())
+    /// }).await?;
+    /// # assert!(result.is_err());
+    /// # Ok(()) });
+    /// # async fn write_orders(_: u64) -> Result<(), ()> { Err(()) }
+    /// ```
+    pub fn fail(&self) {
+        self.guard.fail();
+    }
+
     /// Resigns like [`resign`](Self::resign), but returns as soon as the next leader can be elected.
     pub(crate) async fn hand_over(self) {
         self.release_lease(ElectionProgress::is_released).await;
@@ -239,9 +266,12 @@ impl Leadership {
 
     /// Until when the work may go on without a renewal; `None` once it must stop.
     pub(super) fn work_deadline(&self) -> Option<Moment> {
-        let LeadershipGuard { term, inner, .. } = &*self.guard;
-        let is_working = matches!(inner.slot.state(), SlotState::Held { ending: None, .. });
-        if is_working { inner.work_deadline(*term) } else { None }
+        self.guard.work_deadline()
+    }
+
+    /// Ends this leadership on the program's request. `cause` counts unless the work has failed.
+    pub(super) fn give_up(&self, cause: Cause) {
+        self.guard.inner.give_up(self.guard.term, self.guard.error_or(cause));
     }
 
     /// The state of the election, which outlives all clones of this leadership.
@@ -263,7 +293,7 @@ impl Leadership {
         let inner = Arc::clone(&self.guard.inner);
         self.mark_work_stopped();
         let mut progress = inner.control.progress();
-        inner.give_up(term, Cause::Resigned);
+        self.give_up(Cause::Resigned);
         drop(self);
         // An error means that the election's task is gone, so there is nothing to wait for.
         let _ = progress.wait_for(|progress| is_done(progress, term)).await;
@@ -281,6 +311,26 @@ impl fmt::Debug for Leadership {
 }
 
 impl LeadershipGuard {
+    fn work_deadline(&self) -> Option<Moment> {
+        let is_working = matches!(self.inner.slot.state(), SlotState::Held { ending: None, .. });
+        if is_working { self.inner.work_deadline(self.term) } else { None }
+    }
+
+    fn fail(&self) {
+        if self.work_deadline().is_some() {
+            self.has_failed.store(true, Ordering::SeqCst);
+        }
+    }
+
+    /// The cause with which the program ends this leadership now: an error if the work has failed or panics, and
+    /// otherwise `cause`.
+    fn error_or(&self, cause: Cause) -> Cause {
+        if thread::panicking() {
+            self.fail();
+        }
+        if self.has_failed.load(Ordering::SeqCst) { Cause::Error } else { cause }
+    }
+
     /// The end of the validity that the program is told, capped by the leadership's limit.
     fn valid_until(&self) -> Option<Moment> {
         let until = self.inner.claim_of(self.term)?.until;
@@ -345,6 +395,7 @@ impl SharedElection {
 
 impl Drop for LeadershipGuard {
     fn drop(&mut self) {
+        let cause = self.error_or(Cause::Resigned);
         let is_resigned = self.is_resigned.load(Ordering::SeqCst);
         let promised = *self.promised.lock();
         let release = self.inner.remove_limit(self.term).map(HoldLimit::release);
@@ -353,7 +404,7 @@ impl Drop for LeadershipGuard {
         let until = promised.into_iter().chain(claimed).reduce(Moment::latest);
         // Call `end` first: after `mark_dropped` another campaign may begin, and a later `end` would stop
         // that campaign.
-        self.inner.control.end(self.term, Cause::Resigned);
+        self.inner.control.end(self.term, cause);
         if is_resigned {
             self.inner.control.expect_release();
         }

@@ -15,6 +15,7 @@ use quorate_host::sync::Mutex;
 use quorate_host::{clock, task};
 use quorate_proto::lease::{Lease, Promise, StopReason};
 use quorate_proto::{EndReason, Moment, Mutation};
+use quorate_runtime::Cause;
 use quorate_runtime::Leader;
 use quorate_runtime::admission::{LimitExceeded, RequestLimiter};
 use quorate_runtime::metrics::{LeaseFailure, LeaseKind, LeaseMetrics, LockMetricsSink};
@@ -161,7 +162,7 @@ impl Leases {
 
     /// Ends the lease with this ID, or cancels the pending request for it. Waits until the name is released,
     /// unless `holdAtLeastMs` still keeps the name.
-    pub(super) async fn delete(&self, id: LeaseId, ends_min_hold: bool) {
+    pub(super) async fn delete(&self, id: LeaseId, ends_min_hold: bool, cause: Cause) {
         // Mark the ID as deleted before the lookup. A concurrent request registers its lease first and then
         // checks for a deletion, so one side sees the other.
         self.0.chosen_ids.delete(id);
@@ -169,7 +170,7 @@ impl Leases {
         if ends_min_hold {
             held.min_hold.end();
         }
-        held.delete();
+        held.delete(cause);
         if !held.min_hold.is_active() {
             held.wait_until_released().await;
         }
@@ -443,7 +444,7 @@ impl Drop for Grant {
     fn drop(&mut self) {
         if !self.is_delivered {
             self.held.min_hold.end();
-            self.held.delete();
+            self.held.delete(Cause::Resigned);
         }
     }
 }

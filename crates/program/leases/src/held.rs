@@ -3,7 +3,7 @@
 //! Promise: every decision reads the clock under the lock of the lease. So no response promises anything
 //! after the lease may be released, whichever thread hangs.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use quorate_api::Leadership;
@@ -41,6 +41,8 @@ pub(super) struct HeldLease {
     /// When the latest `keep` request arrived, or else when the lease began.
     last_keep: Mutex<Moment>,
     deleted: Notify,
+    /// The cause that the client has given when it first deleted the lease.
+    stated_cause: OnceLock<Cause>,
     /// The sequence number of the latest `keep` request. Also notified whenever the lease's state may have
     /// changed.
     keep_sequence: watch::Sender<u64>,
@@ -88,6 +90,7 @@ impl HeldLease {
             lease: Mutex::new(lease),
             last_keep: Mutex::new(clock::now().at),
             deleted: Notify::new(),
+            stated_cause: OnceLock::new(),
             keep_sequence: watch::Sender::new(0),
             released: CancellationToken::new(),
         }
@@ -131,7 +134,8 @@ impl HeldLease {
         EndCause { last_alive: Some(*self.last_keep.lock()), ..Cause::ClientSilent.into() }
     }
 
-    pub(super) fn delete(&self) {
+    pub(super) fn delete(&self, cause: Cause) {
+        self.stated_cause.get_or_init(|| cause);
         self.with_updated_lease(|lease, _, _| lease.delete());
         self.deleted.notify_one();
     }
@@ -163,8 +167,12 @@ impl HeldLease {
                 if lease.is_deleted() {
                     self.min_hold.wait(leadership).await;
                 }
-                if lease.stop_reason() == Some(StopReason::Silent) {
-                    self.view.give_up(self.cause_of_silence(&lease));
+                match (lease.stop_reason(), self.stated_cause.get()) {
+                    (Some(StopReason::Silent), _) => self.view.give_up(self.cause_of_silence(&lease)),
+                    (Some(StopReason::Shutdown), _) => self.view.give_up(Cause::Shutdown),
+                    (None, Some(cause)) => self.view.give_up(cause.clone()),
+                    // The election has told the client to stop, and has passed its own cause.
+                    _ => {}
                 }
                 return lease;
             }

@@ -9,6 +9,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use quorate_proto::{MAX_TTL, MIN_TTL, whole_ms};
 use quorate_redis::{InvalidText, MAX_SLOTS, check_election};
+use quorate_runtime::Cause;
 use quorate_runtime::metrics::LeaseKind;
 use serde_json::{Map, Value};
 
@@ -56,13 +57,29 @@ pub(super) fn client_chosen_id(headers: &HeaderMap) -> Result<Option<LeaseId>, R
     })
 }
 
-/// Whether a `DELETE` asks to release the lease before `holdAtLeastMs` has passed. `None` if its query is
-/// invalid.
-pub(super) fn ends_min_hold(uri: &Uri) -> Option<bool> {
-    let query = uri.query().unwrap_or_default().to_ascii_lowercase();
-    let ends = query.split('&').any(|pair| matches!(pair, "hold=false" | "hold=0" | "hold=no"));
-    let keeps = query.split('&').all(|pair| matches!(pair, "" | "hold=true" | "hold=1" | "hold=yes"));
-    (ends || keeps).then_some(ends)
+/// What the query of a `DELETE` says.
+pub(super) struct ReleaseQuery {
+    /// Whether to release the lease before `holdAtLeastMs` has passed. `None` if the query is invalid.
+    pub(super) ends_min_hold: Option<bool>,
+    /// Why the client ends its leadership. `None` if the query names an unknown cause.
+    pub(super) cause: Option<Cause>,
+}
+
+impl ReleaseQuery {
+    pub(super) fn of(uri: &Uri) -> Self {
+        let query = uri.query().unwrap_or_default().to_ascii_lowercase();
+        let (causes, others): (Vec<_>, Vec<_>) =
+            query.split('&').partition(|pair| pair.starts_with("cause="));
+        let ends = others.iter().any(|pair| matches!(*pair, "hold=false" | "hold=0" | "hold=no"));
+        let keeps = others.iter().all(|pair| matches!(*pair, "" | "hold=true" | "hold=1" | "hold=yes"));
+        let cause = match causes[..] {
+            [] | ["cause="] => Some(Cause::Resigned),
+            ["cause=shutdown"] => Some(Cause::Shutdown),
+            ["cause=error"] => Some(Cause::Error),
+            _ => None,
+        };
+        Self { ends_min_hold: (ends || keeps).then_some(ends), cause }
+    }
 }
 
 impl LeaseRequest {

@@ -14,13 +14,14 @@ use axum::{Json, Router};
 use quorate_host::clock;
 use quorate_proto::lease::{Promise, StopReason};
 use quorate_proto::{Term, whole_ms};
+use quorate_runtime::Cause;
 use serde::Serialize;
 use serde_json::json;
 
 use super::broker::Leases;
 use super::held::LeaseId;
 use super::refusal::Refusal;
-use super::request::{RequestFields, client_chosen_id, ends_min_hold};
+use super::request::{ReleaseQuery, RequestFields, client_chosen_id};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -95,8 +96,14 @@ async fn keep(State(leases): State<Leases>, id: IdInPath, request: Request) -> R
 
 async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> Result<StatusCode, Refusal> {
     let Some(id) = parse(id) else { return Ok(StatusCode::NO_CONTENT) };
-    let ends_min_hold = ends_min_hold(&uri);
-    leases.delete(id, ends_min_hold == Some(true)).await;
+    let ReleaseQuery { ends_min_hold, cause } = ReleaseQuery::of(&uri);
+    let is_cause_known = cause.is_some();
+    leases.delete(id, ends_min_hold == Some(true), cause.unwrap_or(Cause::Resigned)).await;
+    if !is_cause_known {
+        return Err(Refusal::bad_request(
+            "the query must have cause=shutdown, cause=error or no cause. The work counts as ended without a reason",
+        ));
+    }
     // Refuse an invalid query only while `holdAtLeastMs` keeps the lease. Otherwise the query makes no
     // difference, and the lease is gone.
     if ends_min_hold.is_none() && leases.find(id).is_some_and(|held| held.min_hold.is_active()) {
