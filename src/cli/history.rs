@@ -112,6 +112,7 @@ fn describe_churn(entry: &Entry<'_>) -> String {
     let reason = entry.kind.and_then(|kind| match kind {
         ChangeKind::Disruption => Some("no rollout"),
         ChangeKind::RestartLoop => Some("restart loop"),
+        ChangeKind::SharedStop => Some("same stop"),
         ChangeKind::Rollout => Some("rollout"),
         ChangeKind::Undecided => Some("undecided"),
         ChangeKind::Fault | ChangeKind::Switchover | ChangeKind::Restart | ChangeKind::Planned => None,

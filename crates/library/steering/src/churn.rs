@@ -61,6 +61,8 @@ words! {
         RestartLoop = "restartLoop",
         /// A process on a host stopped cleanly.
         Restart = "restart",
+        /// Another process of the same host or pod has stopped, too, and that stop counts for both.
+        SharedStop = "sharedStop",
         /// A rollout replaced the pod.
         Rollout = "rollout",
         /// A pod stopped leading, and its replacement is not known yet.
@@ -93,8 +95,30 @@ pub fn classify(history: &[HistoryEntry]) -> Vec<Change> {
             changes.push((tenure, Change { term: tenure.term, at, kind, cause: cause_label(tenure) }));
         }
     }
+    mark_shared_stops(&mut changes);
     mark_restart_loops(&mut changes);
     changes.into_iter().map(|(_, change)| change).collect()
+}
+
+/// Marks each clean stop of a process that already ran at a counted stop of another process with its identity. The
+/// workers of one host or pod pass the leadership among themselves as they stop, and that is one event.
+fn mark_shared_stops(changes: &mut [(&HistoryEntry, Change)]) {
+    let mut counted: Vec<(&HistoryEntry, Duration)> = Vec::new();
+    for (tenure, change) in changes {
+        let is_counted = matches!(change.kind, ChangeKind::Restart | ChangeKind::Disruption);
+        let is_error = tenure.meaning().is_some_and(|meaning| meaning.churn == ChurnRule::UnlessRollout);
+        let Some(started) = tenure.started.filter(|_| !is_error) else { continue };
+        let is_shared = counted.iter().any(|(other, stopped)| {
+            (&other.identity, &other.cluster) == (&tenure.identity, &tenure.cluster)
+                && other.started != tenure.started
+                && started.time().since_1970() < *stopped
+        });
+        if is_shared && (is_counted || change.kind == ChangeKind::Undecided) {
+            change.kind = ChangeKind::SharedStop;
+        } else if is_counted {
+            counted.push((tenure, change.at));
+        }
+    }
 }
 
 /// Marks the clean stops on hosts that are too frequent for one identity, or for the election.

@@ -36,7 +36,7 @@ pub(crate) trait StoredEntry: Sized {
 
 impl StoredEntry for HistoryEntry {
     fn note(&self) -> Note {
-        let shorten: [fn(&mut Self); 6] = [
+        let shorten: [fn(&mut Self); 7] = [
             |tenure| tenure.address = None,
             |tenure| tenure.cluster = None,
             |tenure| tenure.by = None,
@@ -44,6 +44,7 @@ impl StoredEntry for HistoryEntry {
                 tenure.identity =
                     tenure.identity.chars().take(TRUNCATED_IDENTITY_CHARS).chain(['…']).collect();
             },
+            |tenure| tenure.started = None,
             |tenure| tenure.recorded_cause = None,
             |tenure| tenure.revision = None,
         ];
@@ -105,6 +106,7 @@ fn completeness(tenure: &HistoryEntry) -> impl Ord + use<> {
         has_details,
         tenure.address.is_some(),
         tenure.recorded_cause.is_some(),
+        tenure.started.is_some(),
     )
 }
 
@@ -239,6 +241,7 @@ mod tests {
             expired_term: Some(Term::MAX),
             cut_off: Some("children".to_owned()),
             address: Some("\"".repeat(253)),
+            started: Some(quorate_runtime::ProcessStart::default()),
             recorded_cause: serde_json::from_value(serde_json::json!({
                 "kind": "voters", "silent": vec!["v".repeat(63); quorate_proto::MAX_VOTERS],
             }))

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 pub use self::cause::{Cause, CauseLabel};
 pub use self::meaning::{ChurnRule, Meaning};
-pub use self::wall_time::WallTime;
+pub use self::wall_time::{ProcessStart, WallTime};
 use super::status::Tenure;
 
 /// How the lease came free before a leadership.
@@ -82,6 +82,8 @@ pub struct HistoryEntry {
     pub expired_term: Option<Term>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub started: Option<ProcessStart>,
     /// How the work failed, in a fixed sentence. Only entries of Quorate 0.10.0 and earlier have it.
     #[serde(rename = "failure", skip_serializing_if = "Option::is_none")]
     pub failure_message: Option<String>,
@@ -230,6 +232,7 @@ impl HistoryEntry {
             after_release: self.after_release,
             expired_term: self.expired_term,
             address: self.address.clone(),
+            started: self.started.map(|start| start.to_string()),
             failure,
             cause,
             explanation: self.explanation(),
@@ -255,7 +258,7 @@ mod tests {
     fn entry_and_tenure_keep_stored_bytes_also_with_ending_of_later_version() {
         for word in ["shutdown", "failed", "lapsed", "expired", "of a later version"] {
             let stored = format!(
-                r#"{{"election":"a","identity":"b","cluster":"c","term":7,"from":"2026-01-02T03:04:05.000Z","to":"2026-01-02T03:04:06.070Z","ended":"{word}","by":"d","nobodyLedMs":3.1,"exitCode":1,"cutOff":"killed","revision":"e","job":"f","rollout":false,"afterRelease":true,"expiredTerm":6,"address":"g","failure":"h"}}"#
+                r#"{{"election":"a","identity":"b","cluster":"c","term":7,"from":"2026-01-02T03:04:05.000Z","to":"2026-01-02T03:04:06.070Z","ended":"{word}","by":"d","nobodyLedMs":3.1,"exitCode":1,"cutOff":"killed","revision":"e","job":"f","rollout":false,"afterRelease":true,"expiredTerm":6,"address":"g","started":"2026-01-02T03:00:00.000120Z","failure":"h"}}"#
             );
             let entry: HistoryEntry = serde_json::from_str(&stored).unwrap();
             assert_eq!(serde_json::to_string(&entry).unwrap(), stored);

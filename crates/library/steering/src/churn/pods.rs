@@ -154,13 +154,15 @@ fn decision_deadline(tenure: &HistoryEntry, next: Option<&HistoryEntry>) -> Opti
     Some(end_time(tenure)? + DECISION_TIMEOUT).max(next.map(|next| next.from.since_1970()))
 }
 
-/// Whether the pod of `tenure` soon leads again, so that no rollout has replaced it. In a quick loop of
+/// Whether the process of `tenure` soon leads again, so that no rollout has replaced its pod. In a quick loop of
 /// resignations no pod starts, and the entries leave the history before [`DECISION_TIMEOUT`] has passed.
 fn leads_again(tenure: &HistoryEntry, stop: Duration, later: &[HistoryEntry]) -> bool {
     later
         .iter()
         .take_while(|one| one.revision == tenure.revision)
-        .find(|one| one.identity == tenure.identity && one.cluster == tenure.cluster)
+        .find(|one| {
+            (&one.identity, &one.cluster, one.started) == (&tenure.identity, &tenure.cluster, tenure.started)
+        })
         .is_some_and(|again| again.from.since_1970() <= stop + DECISION_TIMEOUT)
 }
 

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
 
-use quorate_runtime::Cause;
+use quorate_runtime::{Cause, ProcessStart};
 
 use super::pods::{PodNote, PodStarts};
 use super::tracker::ChurnTracker;
@@ -336,4 +336,62 @@ fn counted_changes_have_the_label_of_their_cause() {
 
     let restarts = [10, 20, 30, 40].map(|from| ended_tenure("a", from, from + 1, "shutdown"));
     assert_eq!(labels(restarts.into()), ["restarts"; 4]);
+}
+
+/// The `workers` of host `a` start together at `started`, and stop one after the other from `stop` on.
+fn deploy(workers: u64, started: u64, stop: u64) -> Vec<HistoryEntry> {
+    let worker = |index| HistoryEntry {
+        started: Some(ProcessStart::from_micros(started * SECOND_US + index)),
+        ..ended_tenure("a", stop + index, stop + index + 1, "shutdown")
+    };
+    (0..workers).map(worker).collect()
+}
+
+#[test]
+fn workers_of_one_host_that_stop_together_count_once() {
+    let deploys = |count: u64| (0..count).flat_map(|n| deploy(4, n * 100, n * 100 + 50)).collect();
+    assert!(churn_terms(deploys(3)).is_empty());
+    assert_eq!(churn_terms(deploys(4)), [50, 150, 250, 350]);
+}
+
+#[test]
+fn workers_of_one_evicted_pod_count_once_but_each_error_counts() {
+    let evicted = |cause: Cause| {
+        let in_pod =
+            |tenure| HistoryEntry { rollout: Some(false), recorded_cause: Some(cause.clone()), ..tenure };
+        churn_terms(deploy(3, 0, 50).into_iter().map(in_pod).collect())
+    };
+    assert_eq!(evicted(Cause::Shutdown), [50]);
+    assert_eq!(evicted(Cause::Error), [50, 51, 52]);
+}
+
+#[test]
+fn one_process_that_keeps_resigning_counts_each_time() {
+    let resigned = |from| HistoryEntry {
+        started: Some(ProcessStart::default()),
+        ..ended_tenure("a", from, from + 1, "resigned")
+    };
+    assert_eq!(churn_terms([10, 20, 30, 40].map(resigned).into()), [10, 20, 30, 40]);
+}
+
+#[test]
+fn next_worker_of_stopping_pod_does_not_disprove_rollout() {
+    let in_pod = |tenure| HistoryEntry { revision: Some("a".to_owned()), ..tenure };
+    let history: Vec<_> = deploy(2, 0, 50).into_iter().map(in_pod).collect();
+    assert_eq!(starts(&[("a1", 0), ("b1", 40)], 60).is_rollout(&history, 0), Some(true));
+}
+
+#[test]
+fn error_counts_on_host_and_in_pod_unless_rollout() {
+    let counts = |revision: Option<&str>, rollout| {
+        let error = HistoryEntry {
+            recorded_cause: Some(Cause::Error),
+            revision: revision.map(str::to_owned),
+            rollout,
+            ..ended_tenure("a", 10, 11, "failed")
+        };
+        !churn_terms(vec![error]).is_empty()
+    };
+    assert!(counts(None, None) && counts(Some("a"), Some(false)));
+    assert!(!counts(Some("a"), None) && !counts(Some("a"), Some(true)));
 }

@@ -99,6 +99,10 @@ impl ChurnTracker {
                 Ok(index)
                     if (self.changes[index].kind, change.kind)
                         == (ChangeKind::RestartLoop, ChangeKind::Restart) => {}
+                // The stop that counts for this one may have left the history.
+                Ok(index)
+                    if self.changes[index].kind == ChangeKind::SharedStop
+                        && change.kind != ChangeKind::Fault => {}
                 Ok(index) => self.changes[index] = change,
                 Err(index) => self.changes.insert(index, change),
             }

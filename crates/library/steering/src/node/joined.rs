@@ -12,8 +12,8 @@ use quorate_host::random;
 use quorate_proto::balance::MemberId;
 use quorate_redis::Notification;
 use quorate_runtime::{
-    BallotStore, Dependencies, ElectionError, ElectionSettings, ElectionTask, MetricsSink, ReleaseListener,
-    SteeringHandle, Work,
+    BallotStore, Dependencies, ElectionError, ElectionSettings, ElectionTask, MetricsSink, ProcessStart,
+    ReleaseListener, SteeringHandle, Work,
 };
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -97,6 +97,7 @@ impl Candidacy {
         // Do not campaign until the scheduler has read the pauses and priorities.
         task.control.defer(Duration::MAX);
         let handle = task.steering_handle();
+        handle.set_process_start(ProcessStart::from_micros(node.shared.started_us));
         handle.report_events_to(Box::new(port.events()));
         let entry_id = EntryId {
             election: task.handle.candidate_info().election.clone(),

@@ -1,4 +1,4 @@
-//! A time in the history.
+//! The times in the history.
 
 use std::fmt;
 use std::time::Duration;
@@ -50,8 +50,50 @@ impl Serialize for WallTime {
 
 impl<'de> Deserialize<'de> for WallTime {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let time: Timestamp = String::deserialize(from)?.parse().map_err(de::Error::custom)?;
+        Ok(ProcessStart::deserialize(from)?.time())
+    }
+}
+
+/// When a process started, by its own wall clock. It has microseconds, because it also tells the processes of one
+/// host apart, and a server may fork its workers within a millisecond.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ProcessStart(Timestamp);
+
+impl ProcessStart {
+    /// The start `wall_us` microseconds after 1970 began.
+    #[must_use]
+    pub fn from_micros(wall_us: u64) -> Self {
+        Self(
+            wall_us
+                .try_into()
+                .ok()
+                .and_then(|us| Timestamp::from_microsecond(us).ok())
+                .unwrap_or(Timestamp::MAX),
+        )
+    }
+
+    /// The start, as precisely as the other times of the history have it.
+    #[must_use]
+    pub fn time(self) -> WallTime {
         // A leader whose clock was never set may have worked out a time before 1970.
-        Ok(Self(time.as_millisecond().try_into().unwrap_or(0)))
+        WallTime(self.0.as_millisecond().try_into().unwrap_or(0))
+    }
+}
+
+impl fmt::Display for ProcessStart {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:.6}", self.0)
+    }
+}
+
+impl Serialize for ProcessStart {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for ProcessStart {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        String::deserialize(from)?.parse().map(Self).map_err(de::Error::custom)
     }
 }

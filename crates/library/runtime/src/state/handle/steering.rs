@@ -10,7 +10,7 @@ use quorate_work_contract::{WorkEvent, WorkResults};
 use super::ElectionHandle;
 use super::shared::latch_work_tried;
 use crate::report::events::ElectionEvent;
-use crate::report::history::HistoryEntry;
+use crate::report::history::{HistoryEntry, ProcessStart};
 use crate::report::status::Pause;
 use crate::state::view::{CountedChange, OtherClusterCandidates};
 
@@ -42,6 +42,11 @@ impl SteeringHandle {
             });
         }
         is_change
+    }
+
+    /// Sets the start of this process, for the history.
+    pub fn set_process_start(&self, started: ProcessStart) {
+        self.shared.update(|view| view.steering.started = Some(started));
     }
 
     /// Sets the reported number of candidates in other clusters.

@@ -7,7 +7,7 @@ use quorate_proto::Term;
 
 use crate::report::events::rfc3339;
 use crate::report::history::Succession;
-use crate::report::history::{CauseLabel, EndedTerm, HistoryEntry};
+use crate::report::history::{CauseLabel, EndedTerm, HistoryEntry, ProcessStart};
 use crate::report::status::Pause;
 
 /// How many ended pauses a candidate remembers, as many as the status page draws leaderships.
@@ -22,6 +22,8 @@ pub struct SteeringState {
     pub past_pauses: Box<[Pause]>,
     /// The history as last read from the voters, oldest first. Shared, so that a copy of the view stays cheap.
     pub history: Arc<[HistoryEntry]>,
+    /// When this process started.
+    pub started: Option<ProcessStart>,
     pub(crate) other_clusters: OtherClusterCandidates,
     /// A term, and how long the election had no leader before that term.
     pub(crate) gap: Option<(Term, Duration)>,

@@ -105,6 +105,7 @@ impl BucketRecorder {
                 tenure.address.clone_from(&info.address);
                 tenure.revision.clone_from(&info.revision);
                 tenure.job.clone_from(&info.job);
+                tenure.started = view.steering.started;
                 tenure.nobody_led_ms = view
                     .steering
                     .leaderless_time_before(term)
