@@ -12,7 +12,7 @@ use quorate_runtime::{
     self as driver, CandidateControl, Cause, ElectionProgress, ForeignRecord, Leader, Snapshot,
     TRY_LOCK_ROUND_TRIPS, Verifier, VoterStatus,
 };
-use quorate_steering::{JoinedElection, Node};
+use quorate_steering::{HistoryWriter, JoinedElection, Node};
 use tokio::runtime::Handle;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tokio_util::sync::CancellationToken;
@@ -81,6 +81,8 @@ pub(super) struct SharedElection {
     /// Cancelled when the election has ended, and its last history entry and its departure are written to the
     /// voters. `None` for a lock, and for an election of a set.
     departure_written: Option<CancellationToken>,
+    /// `None` for a lock, and for an election of a set.
+    pub(super) history: Option<HistoryWriter>,
 }
 
 impl Election {
@@ -102,6 +104,7 @@ impl Election {
             runtime: Handle::current(),
             try_acquire_timeout: voter_timeout * TRY_LOCK_ROUND_TRIPS,
             departure_written: joined.candidacy_ended(),
+            history: joined.history_writer(),
         };
 
         let running = joined.run(inner.slot.clone(), inner.shutdown.clone());

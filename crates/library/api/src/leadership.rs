@@ -224,7 +224,7 @@ impl Leadership {
 
     /// Resigns: [`wait`](Self::wait) returns everywhere, and when all other clones are gone the lease is
     /// released and the other candidates are notified. Returns when every voter has acknowledged, or its
-    /// timeout passed.
+    /// timeout passed. A single election then waits up to 200 ms until the voters have stored the end in the history.
     ///
     /// Renewals go on until the last clone is gone, so a part of the work that keeps its clone keeps the
     /// lease. Stop the work, and drop what it holds, before this call or on return of `wait`. If the future
@@ -233,7 +233,11 @@ impl Leadership {
     /// If the [`heartbeat_timeout`](crate::ElectionBuilder::heartbeat_timeout) releases the lease, the call
     /// returns although the work that hangs still has its clone.
     pub async fn resign(self) {
+        let inner = self.inner();
         self.release_lease(ElectionProgress::is_settled).await;
+        if let Some(history) = &inner.history {
+            history.write().await;
+        }
     }
 
     /// Reports that the work has failed. Call this just before you [`resign`](Self::resign), drop the leadership, or

@@ -69,6 +69,7 @@ pub use self::roster::cluster_fingerprint::{AMBIGUOUS_CLUSTERS, ClusterFingerpri
 pub use self::roster::stops::SlowStop;
 pub use self::roster::store::RosterStore;
 pub use self::roster::{CandidateStatus, LeaderWork, Roster};
+pub use self::scheduler::handles::HistoryWriter;
 pub use self::set_status::{ElectionStatus, SetStatus};
 pub use self::switchover::outcome::{SwitchoverObserver, confirm_switchover, wait_for_switchover};
 pub use self::switchover::queue::{SwitchoverQueue, switchover_channel};

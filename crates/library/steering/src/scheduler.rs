@@ -19,10 +19,11 @@ use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_redis::{Audience, Note, Notification};
 use quorate_runtime::admission::Admission;
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 
 use self::candidacies::Candidacies;
+use self::handles::SchedulerHandle;
 use crate::candidacy::{Change, PendingRead, ReadAfterQuorum, ReadStart, Steering};
 use crate::history::recorder::{Recorder, RecorderEvent};
 use crate::notes::store::NoteStore;
@@ -41,6 +42,12 @@ const MAX_BATCHES: usize = 4;
 /// How long ended candidacies wait for their turn to remove their status from the voters. Limited, so that a
 /// process without a quorum exits in time.
 const MAX_TOMBSTONE_WAIT: Duration = Duration::from_secs(1);
+/// How long a resignation waits for its entry in the history. A program may exit right afterwards, without running any
+/// exit handler.
+const MAX_ENTRY_WAIT: Duration = Duration::from_millis(200);
+/// How long the scheduler outlives its last candidacy, while the voters have not stored all entries of the history. An
+/// agent's client may exit during an outage of the voters, and only this process knows that cause.
+const MAX_UNWRITTEN_WAIT: Duration = Duration::from_mins(5);
 /// How many commands are handled before the task polls its timers and jobs again.
 const MAX_COMMANDS: usize = 1024;
 /// How many Pub/Sub notifications may be queued. A full queue may have lost some, so all candidacies then
@@ -53,7 +60,10 @@ pub(crate) type CandidacyId = u64;
 pub(crate) enum Command {
     Start(CandidacyId, Box<Steering>),
     Change(CandidacyId, Change),
-    End(CandidacyId),
+    /// Write the history at once. Dropping the sender signals that the write is done, or has taken too long.
+    WriteHistory(CandidacyId, oneshot::Sender<()>),
+    /// The candidacy has ended. The handle keeps the scheduler running until the history is written.
+    End(CandidacyId, Option<Arc<SchedulerHandle>>),
     /// All candidacies have ended, and no further one starts.
     Stop,
 }
@@ -65,7 +75,7 @@ enum JobResult {
     Quorum(Vec<(CandidacyId, PendingRead)>, ReadInFlight),
     /// All voters have responded or timed out.
     Read(Vec<(CandidacyId, ReadAfterQuorum)>, ReadInFlight),
-    /// Operator requests were written. Voters that failed are repaired after the next read.
+    /// Operator requests or the history were written. Voters that failed are repaired after the next read.
     Written,
 }
 
@@ -211,18 +221,35 @@ impl Scheduler {
     fn on_commands(&mut self, commands: impl Iterator<Item = Command>) -> bool {
         let mut ended = Vec::new();
         let mut keep_running = true;
+        let mut own_handle = None;
         for command in commands {
             match command {
                 Command::Start(id, steering) => self.candidacies.add(id, steering),
                 Command::Change(id, change) => self.candidacies.apply(id, change),
-                Command::End(id) => ended.extend(self.candidacies.remove(id)),
+                Command::WriteHistory(id, done) => self.write_history(id, done),
+                Command::End(id, handle) => {
+                    ended.extend(self.candidacies.remove(id));
+                    own_handle = handle;
+                }
                 Command::Stop => keep_running = false,
             }
         }
         while !ended.is_empty() {
-            self.write_tombstones(ended.split_off(ended.len().saturating_sub(MAX_BATCH)));
+            self.write_tombstones(ended.split_off(ended.len().saturating_sub(MAX_BATCH)), own_handle.clone());
         }
         keep_running
+    }
+
+    fn write_history(&mut self, id: CandidacyId, done: oneshot::Sender<()>) {
+        if self.candidacies.with(id, |steering, _, _| steering.has_rival()) == Some(true) {
+            self.candidacies.recorder.record(RecorderEvent::SuccessorExpected);
+        }
+        let recording = self.candidacies.recorder.flush();
+        self.jobs.push(Box::pin(async move {
+            let _ = timeout(MAX_ENTRY_WAIT, recording).await;
+            drop(done);
+            JobResult::Written
+        }));
     }
 
     fn on_notification(&mut self, topic: Option<&str>) {
@@ -369,7 +396,7 @@ impl Scheduler {
 
     /// Removes these candidacies from the voters' lists of candidates, and writes their history. Dropping
     /// them then signals their end.
-    fn write_tombstones(&mut self, mut ended: Vec<Steering>) {
+    fn write_tombstones(&mut self, mut ended: Vec<Steering>, own_handle: Option<Arc<SchedulerHandle>>) {
         let requests = &self.candidacies.requests;
         let saving: Vec<_> = ended.iter_mut().filter_map(|steering| steering.prepare_end(requests)).collect();
         let mut unlisting = ReadInFlight::start(
@@ -395,10 +422,13 @@ impl Scheduler {
             self.candidacies.recorder.record(RecorderEvent::SuccessorExpected);
         }
         let recording = self.candidacies.recorder.flush();
+        let written = self.candidacies.recorder.written();
 
         self.tombstones.push(Box::pin(async move {
             tokio::join!(removing, recording);
             drop(ended);
+            let _ = timeout(MAX_UNWRITTEN_WAIT, written).await;
+            drop(own_handle);
         }));
     }
 }

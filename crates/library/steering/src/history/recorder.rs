@@ -13,7 +13,7 @@ use quorate_proto::Moment;
 use quorate_redis::MAX_NOTES;
 use quorate_runtime::admission::{Admission, Load};
 use quorate_runtime::{ElectionEvent, SteeringHandle};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use self::bucket_recorder::BucketRecorder;
 use super::bucket::Bucket;
@@ -58,6 +58,8 @@ pub(crate) struct Recorder {
     queue: mpsc::UnboundedSender<RecorderEvent>,
     /// Requests to write the history at once. Dropping a request's sender signals that the write is done.
     flushes: mpsc::UnboundedSender<oneshot::Sender<()>>,
+    /// Whether a quorum has stored all entries, as of the recorder's last step.
+    is_written: watch::Receiver<bool>,
 }
 
 impl Recorder {
@@ -68,7 +70,11 @@ impl Recorder {
     ) -> (Self, impl Future<Output = ()> + use<>) {
         let (queue, recorded) = mpsc::unbounded_channel();
         let (flushes, requested) = mpsc::unbounded_channel();
-        (Self { queue, flushes }, run_recorder(note_store, admission, recorded, requested))
+        let (written, is_written) = watch::channel(true);
+        (
+            Self { queue, flushes, is_written },
+            run_recorder(note_store, admission, recorded, requested, written),
+        )
     }
 
     pub(crate) fn record(&self, recorded: RecorderEvent) {
@@ -85,6 +91,15 @@ impl Recorder {
             let _ = is_done.await;
         }
     }
+
+    /// Completes when no entry is left to write. Await a [`Self::flush`] first, so that all events are known.
+    pub(crate) fn written(&self) -> impl Future<Output = ()> + use<> {
+        let mut is_written = self.is_written.clone();
+        async move {
+            // An error means that the recorder has ended.
+            let _ = is_written.wait_for(|is_written| *is_written).await;
+        }
+    }
 }
 
 async fn run_recorder(
@@ -92,9 +107,11 @@ async fn run_recorder(
     admission: Admission,
     mut queue: mpsc::UnboundedReceiver<RecorderEvent>,
     mut flushes: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
+    is_written: watch::Sender<bool>,
 ) {
     let mut buckets = Buckets::default();
     loop {
+        is_written.send_replace(buckets.all.values().all(|bucket| bucket.unwritten.is_empty()));
         // A flush interrupts a write that waits for a silent voter: the process may be about to exit.
         let flush = tokio::select! {
             biased;

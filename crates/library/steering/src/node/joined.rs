@@ -26,7 +26,7 @@ use crate::directory::{Directory, ElectionEntry};
 use crate::notes::store::NoteStore;
 use crate::pause::PauseRules;
 use crate::placement::EntryId;
-use crate::scheduler::handles::CandidacyHandle;
+use crate::scheduler::handles::{CandidacyHandle, HistoryWriter};
 
 /// An election that is ready to [`run`](Self::run). The handles of its task work before the election runs.
 pub struct JoinedElection {
@@ -187,6 +187,13 @@ impl JoinedElection {
     pub fn candidacy_ended(&self) -> Option<CancellationToken> {
         let candidacy = &self.membership.as_ref()?.candidacy;
         (!candidacy.directory().is_election_set()).then(|| candidacy.ended_token())
+    }
+
+    /// The writer of this election's history; `None` for a lock, and in a set.
+    #[must_use]
+    pub fn history_writer(&self) -> Option<HistoryWriter> {
+        let candidacy = &self.membership.as_ref()?.candidacy;
+        (!candidacy.directory().is_election_set()).then(|| HistoryWriter(candidacy.shared.port.events()))
     }
 
     /// Runs the election as [`ElectionTask::run`] does. If the scheduler of its candidacy fails, the election

@@ -15,7 +15,7 @@ use quorate_redis::Lane;
 use quorate_runtime::admission::Admission;
 use quorate_runtime::{ElectionEvent, EventSink, ScopedVoter, SteeringHandle};
 use tokio::runtime::{self, Handle};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::{CandidacyId, Command};
@@ -44,8 +44,11 @@ pub(crate) struct ElectionEventSender {
     id: CandidacyId,
 }
 
+/// Has a candidacy's entries of the history written at once. Keeps neither the candidacy nor the scheduler alive.
+pub struct HistoryWriter(pub(crate) ElectionEventSender);
+
 /// A running scheduler, which stops when this handle is dropped.
-struct SchedulerHandle {
+pub(crate) struct SchedulerHandle {
     runtime: runtime::Id,
     lane: Lane,
     note_store: NoteStore,
@@ -124,7 +127,18 @@ impl CandidacyHandle {
 
 impl Drop for CandidacyHandle {
     fn drop(&mut self) {
-        self.scheduler.send(Command::End(self.id));
+        self.scheduler.send(Command::End(self.id, Some(Arc::clone(&self.scheduler))));
+    }
+}
+
+impl HistoryWriter {
+    /// Returns when a quorum has stored the entries, or after at most 200 ms. Needs no tokio runtime.
+    pub async fn write(&self) {
+        let ElectionEventSender { commands, id } = &self.0;
+        let (done, is_done) = oneshot::channel();
+        // If the scheduler has ended, the command is dropped with its sender.
+        let _ = commands.send(Command::WriteHistory(*id, done));
+        let _ = is_done.await;
     }
 }
 

@@ -99,7 +99,7 @@ async fn retried_status_batch_omits_candidate_that_stopped_meanwhile() {
         queue,
     ));
     eventually("the batch has come", || voter.calls() == 1).await;
-    commands.send(Command::End(1)).unwrap();
+    commands.send(Command::End(1, None)).unwrap();
     // After the batch and the tombstone, a call for each list and one for the operator requests.
     eventually("the batch is sent again in parts", || voter.calls() >= 5).await;
     let notes = voter.notes();
@@ -115,7 +115,7 @@ async fn voter_request_does_not_wait_for_whole_backlog_of_candidate_removals() {
     let (commands, queue) = mpsc::unbounded_channel();
     for member in 0..1000 {
         commands.send(voter.start(member)).unwrap();
-        commands.send(Command::End(member)).unwrap();
+        commands.send(Command::End(member, None)).unwrap();
     }
 
     // The scheduler sends all that it can without a response or a timer, for which the runtime would have to
