@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Term, whole_ms};
-use quorate_runtime::{BoxFuture, Claim, Work, WorkEvent, WorkHandle};
+use quorate_runtime::{BoxFuture, Cause, Claim, Work, WorkEvent, WorkHandle};
 use quorate_supervisor::activity::{Activity, ActivityKind, CLOSE_GRACE_PERIOD};
 use quorate_supervisor::command::kill_timer;
 use quorate_supervisor::processes;
@@ -91,6 +91,10 @@ impl ClosingActivities {
             }
         }
 
+        let is_status_file = |kind| matches!(kind, ActivityKind::StatusFile | ActivityKind::LapsedStatusFile);
+        if let Some(claim) = handle.claim().filter(|_| self.0.iter().all(|(kind, _)| is_status_file(*kind))) {
+            handle.offer_cause(claim.term, Cause::StatusFile);
+        }
         handle.report(WorkEvent::Stuck(true));
         let election = &info.election;
         let waited_ms = whole_ms(waited());

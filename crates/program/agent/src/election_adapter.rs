@@ -33,6 +33,7 @@ pub struct LocalElection {
     /// The runtime that owns the connections to the voters.
     pub(crate) runtime: Handle,
     pub(crate) metrics_sink: Arc<dyn MetricsSink>,
+    pub(crate) is_in_pod: bool,
     pub(crate) starter: Starter,
 }
 
@@ -88,7 +89,8 @@ impl Election for LocalElection {
     /// Passes the supervisor's report about the command on to the election's status, readiness, metrics and
     /// history.
     fn report(&self, report: Report) {
-        let Self { handle, resigner, control, metrics_sink, node: _, runtime: _, starter: _ } = self;
+        let Self { handle, resigner, control, metrics_sink, node: _, runtime: _, is_in_pod, starter: _ } =
+            self;
         match report {
             Report::Preparing(is_preparing) => {
                 handle.report(WorkEvent::Preparing(is_preparing));
@@ -128,6 +130,12 @@ impl Election for LocalElection {
                 handle.report(WorkEvent::Restarting(term, cut_off));
             }
             Report::Result(term, result) => handle.report(WorkEvent::Result(term, result)),
+            // The kubelet kills a pod that is slow to stop, which is no failure.
+            Report::KilledFromOutside(..) if *is_in_pod => {}
+            // systemd stops a unit after an OOM kill in it, so the shutdown may be only the consequence.
+            Report::KilledFromOutside(term, code) => {
+                handle.offer_cause(term, Cause::from(FailureCause::Exit { code }));
+            }
             Report::JobEnded(term, end) => handle.report(WorkEvent::JobEnded(term, end)),
         }
     }

@@ -60,13 +60,14 @@ pub fn check_commands(work: &Work) -> Result<(), StartError> {
 /// If a part of the candidate or of the supervisor cannot start, or ends unexpectedly.
 pub fn run(loaded: LoadedConfig, plan: &ExecPlan, supervision: Supervision) -> anyhow::Result<Exit> {
     if supervision.is_unguarded() {
-        let _lock = ballot_file::lock_as_guardian(&loaded.config, plan);
+        let ballot_file = ballot_file::lock_as_guardian(&loaded.config, plan);
         let container_runtime_signals = &container_stop_signals(plan);
         return process_split::run_guardian(
             &loaded.config,
             StopSignals { kinds: &stop_signals(), container_runtime_signals },
             // The guardian cannot know how far a job has come.
             plan.rules.exit_code(ExecOutcome::Stopped(StopCause::Breakdown)),
+            ballot_file.as_ref(),
         );
     }
 

@@ -1,7 +1,7 @@
 //! Splits a candidate into two processes: the elector, which campaigns, and its parent, the guardian, which
 //! acts as a watchdog. Also chooses the signals that stop them.
 
-use std::fs;
+use std::fs::{self, File};
 use std::path::Path;
 
 use anyhow::Context;
@@ -9,7 +9,7 @@ use nix::sys::signal::Signal;
 use quorate_config::{Config, Log};
 use quorate_host::files;
 use quorate_supervisor::guardian::{
-    self, DeadlineSender, Guarded, Scope, StopSignalSource, StopSignals, code,
+    self, DeadlineSender, ElectorExit, Guarded, Scope, StopSignalSource, StopSignals, code,
 };
 use quorate_supervisor::processes;
 use serde_json::Value;
@@ -65,13 +65,15 @@ pub fn stop_signals() -> Vec<Signal> {
 
 /// Runs the same command line in a child process, which the signals `stops` shut down gracefully. Returns the
 /// child's exit code once the child and its descendants have exited, or `breakdown_code` if the child was
-/// killed, or the work cannot be.
+/// killed, or the work cannot be. `ballot_file` is where the child stores its ballot, if it does.
 pub(crate) fn run_guardian(
     config: &Config,
     stops: StopSignals<'_>,
     breakdown_code: u8,
+    ballot_file: Option<&File>,
 ) -> anyhow::Result<Exit> {
-    let ended = guard_elector(config.log, &config.election, stops, Scope::Program, breakdown_code)?;
+    let ended =
+        guard_elector(config.log, &config.election, stops, Scope::Program, breakdown_code, ballot_file)?;
     if let (None, Some(path)) = (ended, &config.status_file) {
         remove_stale_status_file(path, config);
     }
@@ -85,20 +87,34 @@ pub(crate) fn guard_elector(
     stops: StopSignals<'_>,
     scope: Scope,
     breakdown_code: u8,
+    ballot_file: Option<&File>,
 ) -> anyhow::Result<Option<Exit>> {
     telemetry::init_without_threads(log)?;
-    let ended = guardian::guard(stops, scope, breakdown_code).context("cannot start the elector process")?;
+    let ElectorExit { status: ended, was_timer_due } =
+        guardian::guard(stops, scope, breakdown_code).context("cannot start the elector process")?;
     // A script would take 128 + n for the job's own code.
     let is_killed =
         ended.signal.is_some_and(|signal| signal == Signal::SIGKILL || breakdown_code == code::JOB_STOPPED);
     if !is_killed {
         return Ok(Some(Exit::Command(ended.code)));
     }
-    tracing::error!(
-        election,
-        "the elector was killed, by its timer at the end of the lease or by somebody else: everything that it \
-        had started was killed, and its lease was not released"
-    );
+    if was_timer_due {
+        // The next container would record a kill, and the lease is as good as over. If erasing fails, only the cause
+        // in the history is wrong.
+        let _ = ballot_file.map(|file| file.set_len(0));
+        tracing::error!(
+            election,
+            "the elector was killed by its timer, because it had stalled until the end of the lease: everything that it \
+             had started was killed, too"
+        );
+    } else {
+        tracing::error!(
+            election,
+            signal = ended.signal.map(Signal::as_str),
+            "the elector was killed by a signal, for example for lack of memory: everything that it had started was \
+             killed, and its lease was not released"
+        );
+    }
     Ok(None)
 }
 

@@ -84,6 +84,7 @@ pub fn run(
             &loaded.config,
             StopSignals { kinds: &stop_signals(), container_runtime_signals: &[] },
             quorate_supervisor::guardian::code::NOT_ELECTED,
+            None,
         );
     }
 

@@ -25,6 +25,7 @@ use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
 use std::os::unix::process::CommandExt;
+use std::sync::OnceLock;
 
 use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal};
@@ -46,6 +47,9 @@ pub use stop_signals::{StopListener, StopSignalSource, StopSignals};
 
 /// The variable in which Quorate's own processes pass on arguments with passwords. No command inherits it.
 pub const HIDDEN_ARGUMENTS_VARIABLE: &str = "__QUORATE_HIDDEN_ARGUMENTS";
+
+/// The guardian of this process, if this process is an elector.
+static GUARDIAN: OnceLock<Pid> = OnceLock::new();
 
 /// The exit codes that `exec` gives in place of its command's. Those from 124 on are as in timeout(1), env(1)
 /// and container engines.
@@ -78,6 +82,15 @@ pub enum Scope {
     CommandOfSet,
 }
 
+/// How an elector has ended.
+#[derive(Clone, Copy, Debug)]
+pub struct ElectorExit {
+    /// The elector's exit status.
+    pub status: ProcessExit,
+    /// Whether the kill timer was due, because the elector had not run in time.
+    pub was_timer_due: bool,
+}
+
 /// Starts the elector (the child process that campaigns and runs the work) with the same command line, and
 /// supervises it. Returns the elector's exit status once all its descendants have exited. Exits the program
 /// if killing them is not permitted, with `breakdown_code` unless the elector has provided one. `stops` are the
@@ -86,7 +99,7 @@ pub enum Scope {
 /// # Errors
 ///
 /// The system refuses a process or a descriptor.
-pub fn guard(stops: StopSignals<'_>, scope: Scope, breakdown_code: u8) -> io::Result<ProcessExit> {
+pub fn guard(stops: StopSignals<'_>, scope: Scope, breakdown_code: u8) -> io::Result<ElectorExit> {
     set_process_name(processes::GUARDIAN_NAME);
     if pid_offset::is_new_pid_namespace() {
         pid_offset::randomize_next_pid();
@@ -120,6 +133,7 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope, breakdown_code: u8) -> io::Re
     let elector = pid_of(&elector);
     let forward = |received| stops.forward(received, elector);
     let ended = supervisor.wait_for_exit_with_deadline(elector, Some(&mut deadline), forward);
+    let was_timer_due = deadline.has_expired();
     supervisor.kill_all_descendants(ended);
 
     tracing::debug!(
@@ -127,7 +141,7 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope, breakdown_code: u8) -> io::Re
         signal = ended.signal.map(Signal::as_str),
         "the elector has ended, and none of its descendants is left"
     );
-    Ok(ended)
+    Ok(ElectorExit { status: ended, was_timer_due })
 }
 
 /// Sets up this process as the elector, which campaigns and runs the work. It gets SIGTERM if its parent, the
@@ -148,6 +162,7 @@ pub fn init_elector(
     if getppid() != guarded.guardian_pid {
         return Err(io::Error::other("the guardian is gone"));
     }
+    GUARDIAN.get_or_init(|| guarded.guardian_pid);
     processes::become_subreaper()?;
     // The guardian had blocked all signals. Stop signals stay blocked, because their default action would end
     // the elector at once. SIGTTOU stays blocked, too: no terminal (`stty tostop`) may stop an elector that
@@ -156,6 +171,13 @@ pub fn init_elector(
     let mut stops = StopSignalSource::new(stops)?;
     stops.inherit(guarded.stops);
     Ok((DeadlineSender::inherit(guarded.pipe), stops))
+}
+
+/// Whether this process is an elector whose guardian has died. The kernel gives it a new parent before it sends
+/// SIGTERM.
+#[must_use]
+pub fn is_orphaned() -> bool {
+    GUARDIAN.get().is_some_and(|guardian| *guardian != getppid())
 }
 
 /// Whether the supervising parent of this process is PID 1, as in most containers.

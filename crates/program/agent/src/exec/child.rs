@@ -58,6 +58,7 @@ impl ChildArguments {
                 stops,
                 Scope::CommandOfSet,
                 code::NOT_ELECTED,
+                None,
             )?;
             return Ok(ended.unwrap_or(Exit::NotElected));
         }

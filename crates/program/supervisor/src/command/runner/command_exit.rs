@@ -88,6 +88,9 @@ impl CommandExit {
         link.report(Report::Ended { term, how, code: ended.code, has_failed });
         if let Some(term) = term {
             link.report(Report::Result(term, result));
+            if let Some(ended) = work.exit_status.filter(|_| work.was_killed_from_outside) {
+                link.report(Report::KilledFromOutside(term, ended.code));
+            }
         }
 
         let run_time = now.observer_elapsed(work.started_at);

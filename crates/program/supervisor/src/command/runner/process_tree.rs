@@ -53,6 +53,8 @@ pub(super) struct ProcessTree {
     ended: oneshot::Receiver<ProcessExit>,
     /// How the command itself ended. Processes that it started may be left.
     pub(super) exit_status: Option<ProcessExit>,
+    /// Whether the command has died of a SIGKILL that Quorate did not send.
+    pub(super) was_killed_from_outside: bool,
     /// Whether the command was asked to stop because `--hold-at-most` has passed.
     pub(super) is_past_max_hold: bool,
     /// Whether the command was asked to stop because a probe or hook has failed.
@@ -91,6 +93,7 @@ impl ProcessTree {
             started_at: now,
             ended,
             exit_status: None,
+            was_killed_from_outside: false,
             is_past_max_hold: false,
             has_failed_probe: false,
             has_failed_health_check: false,
@@ -115,6 +118,8 @@ impl ProcessTree {
         if self.exit_status.is_none() {
             self.exit_status = self.ended.try_recv().ok();
             self.ended_at = now;
+            self.was_killed_from_outside = !self.was_killed()
+                && self.exit_status.is_some_and(|ended| ended.is_caused_by(Signal::SIGKILL));
         }
     }
 

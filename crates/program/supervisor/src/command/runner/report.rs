@@ -56,6 +56,8 @@ pub enum Report {
     Restarting(Term, Option<CutOff>),
     /// The result of this term's command. Sent after `Ended`.
     Result(Term, RunResult),
+    /// The command of this term has died of a SIGKILL that Quorate did not send, with this exit code.
+    KilledFromOutside(Term, u8),
     /// The command of this term has ended, and is not run again.
     JobEnded(Term, JobEnd),
 }
