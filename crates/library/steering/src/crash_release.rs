@@ -1,7 +1,8 @@
 //! Releases the lease of a killed container from that container's next process (protocol.md §4.10).
 //!
 //! A release would pass for a clean stop, so the crash is first written to the history, and announced to the
-//! standbys. If that fails, the lease expires as after any other crash.
+//! standbys. If that fails, the lease expires as after any other crash. The crash is recorded even then, because the
+//! kubelet's backoff outlasts the lease from a pod's second kill on.
 
 use std::time::Duration;
 
@@ -20,11 +21,11 @@ const GRACE: Duration = Duration::from_millis(50);
 /// The interval of attempts to record the crash. A new container's network may take a moment.
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The release of a dead predecessor's lease, which has yet to run.
+/// The record of a predecessor's crash and the release of its lease, which have yet to run.
 pub(crate) struct CrashRelease {
     pub(crate) dead: StoredBallot,
-    /// How long the lease may still be valid.
-    pub(crate) lease_left: Duration,
+    /// How long the lease may still be valid; `None` if it has expired.
+    pub(crate) lease_left: Option<Duration>,
     pub(crate) note_store: NoteStore,
     pub(crate) handle: SteeringHandle,
     pub(crate) control: CandidateControl,
@@ -48,34 +49,45 @@ fn crashed_leader(dead: &StoredBallot, ttl: Duration) -> CrashedLeader {
 }
 
 impl CrashRelease {
-    /// Waits until the predecessor's work is dead, records the crash, and releases the lease.
+    /// Records the crash, and releases the lease if it has not expired.
     pub(crate) async fn run(self) {
-        let election = &self.handle.candidate_info().election;
+        let info = self.handle.candidate_info();
+        let election = &info.election;
         let StoredBallot { term, fence_margin, .. } = self.dead;
-        let mut last_error = None;
-        let recording = async {
+        if let Some(lease_left) = self.lease_left {
             // Linux frees a dead process's locks before it kills the rest of the container.
             sleep(fence_margin).await;
-            while let Err(responses) = self.record().await {
+            match self.record_within(lease_left.saturating_sub(fence_margin), true).await {
+                Ok(()) => {
+                    tracing::warn!(%election, term, "the previous container was killed while it led: releasing its lease");
+                    return self.control.release_dead_predecessor(crashed_leader(&self.dead, info.ttl));
+                }
+                Err(error) => tracing::warn!(%election, term, error,
+                    "the previous container was killed while it led, but the voters did not store that in time: \
+                     its lease has expired"),
+            }
+        } else {
+            tracing::warn!(%election, term, "the previous container was killed while it led, and its lease has expired");
+        }
+        // After a failure, the history goes on showing an unknown cause.
+        let _ = self.record_within(info.ttl, false).await;
+    }
+
+    /// Repeats [`Self::record`] for at most `limit`. Fails with a voter's last error, if there was one.
+    async fn record_within(&self, limit: Duration, announces: bool) -> Result<(), Option<String>> {
+        let mut last_error = None;
+        let recording = async {
+            while let Err(responses) = self.record(announces).await {
                 last_error = responses.errors.first().map(|(_, error)| error.to_string());
                 sleep(RETRY_INTERVAL).await;
             }
         };
-
-        if timeout(self.lease_left, recording).await.is_ok() {
-            tracing::warn!(%election, term, "the previous container was killed while it led: releasing its lease");
-            let crashed = crashed_leader(&self.dead, self.handle.candidate_info().ttl);
-            self.control.release_dead_predecessor(crashed);
-        } else {
-            tracing::warn!(%election, term, error = last_error,
-                "the previous container was killed while it led, but the voters did not store that in time: \
-                 its lease has expired");
-        }
+        timeout(limit, recording).await.map_err(|_| last_error)
     }
 
-    /// Ends the predecessor's entry in the history, and announces the crash. Fails with the responses of fewer
-    /// than a quorum.
-    async fn record(&self) -> Result<(), Responses> {
+    /// Ends the predecessor's entry in the history, and with `announces` also notifies the standbys. Fails with the
+    /// responses of fewer than a quorum.
+    async fn record(&self, announces: bool) -> Result<(), Responses> {
         let Self { dead, note_store, handle, .. } = self;
         let names = [handle.candidate_info().election.clone()].into();
         let selection = Selection::Elections { names, latest: quorate_redis::MAX_NOTES };
@@ -85,22 +97,23 @@ impl CrashRelease {
             |responses| if note_store.is_quorum(&responses) { Ok(responses) } else { Err(responses) };
 
         let read = require_quorum(note_store.exchange_within(key, &[], GRACE).await)?;
-        let ending = self.ending(parse_tenures(read.notes()).pop());
+        let ending = self.ending(&parse_tenures(read.notes()));
 
         let notes = Vec::from_iter(ending.as_ref().map(HistoryEntry::note));
         let crashed = crashed_leader(dead, handle.candidate_info().ttl);
-        let announcing =
-            |scope: &Scope| key(scope).with_notification(Some(scope.crash_notification(crashed)));
+        let announcing = |scope: &Scope| {
+            key(scope).with_notification(announces.then(|| scope.crash_notification(crashed)))
+        };
         require_quorum(note_store.exchange_within(announcing, &notes, GRACE).await).map(drop)
     }
 
-    /// The predecessor's entry with its ending, given the `latest` entry of the history. `None` if that
-    /// leadership has an ending or a successor already.
-    fn ending(&self, latest: Option<HistoryEntry>) -> Option<HistoryEntry> {
+    /// The predecessor's entry with its ending, given the election's `history`. `None` if that leadership has an
+    /// ending already, or has left the history.
+    fn ending(&self, history: &[HistoryEntry]) -> Option<HistoryEntry> {
         let StoredBallot { term, elected_us, renewed_us, .. } = self.dead;
-        let mut tenure = match latest {
-            Some(latest) if latest.term > term || latest.term == term && latest.to.is_some() => return None,
-            Some(latest) if latest.term == term => latest,
+        let mut tenure = match history.iter().find(|entry| entry.term >= term) {
+            Some(own) if own.term == term => own.to.is_none().then(|| own.clone())?,
+            Some(next) if next.expired_term != Some(term) => return None,
             // The leader was killed before it had written its entry.
             Some(_) | None => {
                 let info = self.handle.candidate_info();

@@ -223,7 +223,11 @@ impl Buckets {
                 // An agent reads a list for each election, so count again only once a second unless a pod is
                 // new.
                 let is_due = wall.as_secs() != self.pods.read_at().as_secs();
-                if self.pods.learn(roster.present(now.at), wall) || is_due {
+                let has_new_pod = self.pods.learn(roster.present(now.at), wall);
+                if has_new_pod && let Some(singles) = self.all.get_mut(&Bucket::SingleElections) {
+                    singles.on_pod_start(wall);
+                }
+                if has_new_pod || is_due {
                     self.all.values_mut().for_each(|bucket| bucket.churn_trackers.on_pods());
                 }
             }

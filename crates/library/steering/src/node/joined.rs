@@ -158,15 +158,16 @@ impl JoinedElection {
         }
     }
 
-    /// Releases the lease that a dead predecessor has left in `store` once the election runs, and stores this
+    /// Records the crash of a predecessor that has left its ballot in `store` and releases its lease, once the election runs, and stores this
     /// candidate's leaderships there. Only for a single election, and before any client is served.
     pub fn use_ballot_store(&mut self, mut store: Box<dyn BallotStore>, voter_timeout: Duration) {
         let handle = self.task.steering_handle();
         let info = handle.candidate_info();
-        if let Some(dead) = store.take()
-            && let Some(lease_left) = crash_release::lease_left(&dead, info.ttl)
-        {
-            handle.set_dead_predecessor(dead.term);
+        if let Some(dead) = store.take() {
+            let lease_left = crash_release::lease_left(&dead, info.ttl);
+            if lease_left.is_some() {
+                handle.set_dead_predecessor(dead.term);
+            }
             let note_store = NoteStore::new(self.node.scoped(&info.election).collect(), voter_timeout);
             let control = self.task.control.clone();
             self.crash_release =

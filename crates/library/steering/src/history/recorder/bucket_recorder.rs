@@ -33,6 +33,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const RESYNC_INTERVAL: Duration = Duration::from_mins(1);
 /// How often every candidate checks the history during a pause, when voters may restart in quick succession.
 const PAUSED_RESYNC_INTERVAL: Duration = Duration::from_secs(15);
+/// How long after a crash the restarted container may still record it: twice the kubelet's longest backoff.
+const MAX_RESTART_DELAY: Duration = Duration::from_mins(10);
 /// How many leaderships are kept of each election of a set, so that one that churns does not push out the
 /// others.
 const MAX_PER_ELECTION: usize = 10;
@@ -128,6 +130,18 @@ impl BucketRecorder {
         }
 
         self.schedule_sync();
+    }
+
+    /// Reads the history again if it has a recent crash of unknown cause. The container that has just started may be
+    /// the one that was killed, and then records that.
+    pub(super) fn on_pod_start(&mut self, now: Duration) {
+        let is_unexplained = |tenure: &HistoryEntry| {
+            tenure.is_expired() && tenure.end().is_some_and(|end| now < end.since_1970() + MAX_RESTART_DELAY)
+        };
+        if self.elections.values().flatten().any(|one| one.view().steering.history.iter().any(is_unexplained))
+        {
+            self.schedule_sync();
+        }
     }
 
     /// Updates the metrics of churn, and queues what this leader has found out about rollouts.
