@@ -26,10 +26,10 @@ pub struct Health {
     /// Whether the election has a leader, and if not, whether that is a fault.
     pub condition: Condition,
     /// Why the leadership may be ending.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(flatten)]
     pub doubt: Option<Doubt>,
     /// What is wrong with the leader's work.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(flatten)]
     pub work_problem: Option<WorkProblem>,
     /// The failures of the work under this and earlier leaders.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -180,15 +180,29 @@ impl fmt::Display for WorkProblem {
     }
 }
 
+/// The fields of [`Health`] for a doubt: a sentence for people, and a kind for programs.
 impl Serialize for Doubt {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_str(self)
+        let kind = match self {
+            Self::NotRenewed(_) => "notRenewed",
+            Self::MayStillLead => "mayStillLead",
+            Self::CannotRenew => "cannotRenew",
+            Self::Jeopardy => "jeopardy",
+            Self::SteppingDown => "steppingDown",
+            Self::NotStopped => "notStopped",
+        };
+        to.collect_map([("doubt", self.to_string().as_str()), ("doubtKind", kind)])
     }
 }
 
+/// The fields of [`Health`] for a problem of the work: a sentence for people, and a kind for programs.
 impl Serialize for WorkProblem {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_str(&format_args!("{self}."))
+        let kind = match self {
+            Self::NotReady(_) => "notReady",
+            Self::DoesNotStop(_) => "notStopped",
+        };
+        to.collect_map([("workProblem", format!("{self}.").as_str()), ("workProblemKind", kind)])
     }
 }
 
