@@ -589,7 +589,9 @@ components:
         slot: { $ref: "#/components/schemas/Slot" }
         condition: { $ref: "#/components/schemas/Condition" }
         doubt: { $ref: "#/components/schemas/Doubt" }
+        doubtKind: { $ref: "#/components/schemas/DoubtKind" }
         workProblem: { $ref: "#/components/schemas/WorkProblem" }
+        workProblemKind: { $ref: "#/components/schemas/WorkProblemKind" }
         overview: { $ref: "#/components/schemas/Overview" }
         failures: { $ref: "#/components/schemas/Failures" }
         work: { $ref: "#/components/schemas/Work" }
@@ -662,7 +664,9 @@ components:
               slot: { $ref: "#/components/schemas/Slot" }
               condition: { $ref: "#/components/schemas/Condition" }
               doubt: { $ref: "#/components/schemas/Doubt" }
+              doubtKind: { $ref: "#/components/schemas/DoubtKind" }
               workProblem: { $ref: "#/components/schemas/WorkProblem" }
+              workProblemKind: { $ref: "#/components/schemas/WorkProblemKind" }
               failures: { $ref: "#/components/schemas/Failures" }
               backsOff: { type: boolean, description: "Present and true if `phase` is `resigned` because the work has failed or ended here." }
               pause: { $ref: "#/components/schemas/Pause", description: Absent unless the election is paused. }
@@ -734,6 +738,16 @@ components:
     Doubt:
       description: Why the leadership may be ending, as words that follow the leader's name. Absent if there is no doubt.
       type: string
+
+    DoubtKind:
+      description: The kind of `doubt`, for programs. Later versions may add kinds.
+      type: string
+      examples: [notRenewed, mayStillLead, cannotRenew, jeopardy, steppingDown, notStopped]
+
+    WorkProblemKind:
+      description: The kind of `workProblem`, for programs. Later versions may add kinds.
+      type: string
+      examples: [notReady, notStopped]
 
     WorkProblem:
       description: A message for people if the leader's work is not ready, or has not stopped 30 s after it was asked to.
@@ -852,6 +866,7 @@ components:
         afterRelease: { type: boolean, description: "True if the previous leader is known to have released its lease." }
         expiredTerm: { $ref: "#/components/schemas/Term", description: "The previous leader's term, if its lease expired." }
         address: { type: string, description: "The leader's `advertise` address." }
+        started: { type: string, format: date-time, description: "When the leader's process started, in microseconds. It tells the processes of one host or pod apart." }
         failure: { type: string, description: "Which health check, probe or hook failed, as a message for people." }
         cause: { $ref: "#/components/schemas/Cause" }
         explanation: { type: string, description: "The cause as a sentence for people, as in `quorate history`. The wording may change." }
@@ -863,7 +878,7 @@ components:
       properties:
         kind:
           type: string
-          examples: [voters, stall, clock, work, unready, stuck, exited, statusFile, containerKilled, clientSilent, clientLate, operator, eviction, rollout, stopped, planned, unknown]
+          examples: [voters, stall, clock, lapsed, clientLate, clientSilent, containerKilled, killed, stuck, work, unready, error, shutdown, interrupted, heldTooLong, operator, statusFile, exited, resigned, switchover, pause, failback, balance, trial, completed, unknown]
         silent: { type: array, items: { type: string }, description: "For `voters`: those that did not answer in time." }
         failing: { type: array, items: { type: string }, description: "For `voters`: those that answered with errors." }
         denying: { type: array, items: { type: string }, description: "For `voters`: those that did not have the lease." }
