@@ -7,11 +7,12 @@ mod traps;
 
 use std::time::Duration;
 
-use quorate_testkit::candidate::{boot_time, count, eventually, since, throughout};
+use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{boot_time, children, count, eventually, since, throughout};
 
 use self::pod::{COSTS_TTL, Pod, RELEASING};
-use crate::VERY_LONG_TTL;
-use crate::harness::quorate_with_long_timeout;
+use crate::harness::{quorate_with_long_timeout, send_signal};
+use crate::{TTL, VERY_LONG_TTL};
 
 #[test]
 fn standby_takes_over_from_restarted_container_and_crash_counts_once() {
@@ -48,6 +49,42 @@ fn standby_takes_over_from_restarted_container_and_crash_counts_once() {
     assert_eq!(standby.status()["history"][0]["cause"]["kind"], "containerKilled");
     let series = "quorate_churn_cause_timestamp_seconds{cause=\"killed\",";
     eventually("the metrics name the cause", || standby.send_request("/metrics").1.contains(series));
+}
+
+/// As after the kubelet's backoff.
+#[test]
+#[ignore = "tier 2"]
+fn container_that_restarts_after_its_lease_has_expired_records_the_kill() {
+    let Some(fixture) = pod::fixture(TTL) else { return };
+    let pod = Pod::new(&fixture, "killed");
+    let leader = pod.start_leader(&[]);
+    let standby = Pod::new(&fixture, "standby");
+    let standby = standby.start(&[]);
+    eventually("the standby sees it", || standby.sees_leader("killed"));
+    leader.crash();
+    eventually("the cause is unknown", || standby.status()["history"][0]["cause"]["kind"] == "unknown");
+
+    let restarted = pod.start(&[]);
+    eventually("the kill is recorded", || fixture.history()[0]["cause"]["kind"] == "containerKilled");
+    assert_eq!(count(&restarted.log(), RELEASING), 0);
+    let series = "quorate_churn_cause_timestamp_seconds{cause=\"killed\",";
+    eventually("the metrics name the cause", || restarted.send_request("/metrics").1.contains(series));
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn stall_until_the_kill_timer_is_not_recorded_as_a_kill() {
+    let Some(fixture) = pod::fixture(TTL) else { return };
+    let pod = Pod::new(&fixture, "stalled");
+    let leader = pod.start_leader(&[]);
+    eventually("it has recorded its term", || !fixture.history().is_empty());
+    send_signal(children(pod::process_one(&leader))[0], Signal::SIGSTOP);
+    let (_, log) = leader.wait_for_exit();
+    assert_eq!((count(&log, "the elector was killed by its timer"), pod.note().as_str()), (1, ""), "{log}");
+
+    let _restarted = pod.start(&[]);
+    eventually("it has recorded its next term", || fixture.history().len() > 1);
+    assert_eq!(fixture.history()[0]["cause"]["kind"], "unknown");
 }
 
 #[test]

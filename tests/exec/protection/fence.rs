@@ -415,7 +415,7 @@ fn run_supports_kill_and_exit_watchdogs() {
     send_signal(elector, Signal::SIGSTOP);
     let until = fixture.lease_deadline("kill").unwrap();
     let (code, log) = agent.wait_for_exit();
-    assert_eq!((code, count(&log, "the elector was killed")), (Some(75), 1), "{log}");
+    assert_eq!((code, count(&log, "the elector was killed by its timer")), (Some(75), 1), "{log}");
     assert!(boot_time() < until + TTL);
 
     let agent = candidate("exit");

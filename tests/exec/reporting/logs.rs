@@ -17,7 +17,7 @@ fn lapsed_lease_log_names_failing_voters() {
     fixture.voters.stop(1..3);
     let lost = &leader.wait_for_log("lost")[0];
     assert!(lost["level"] == "WARN" && lost["reason"] == "lapsed", "{lost}");
-    assert!(lost["cause"].as_str().unwrap().contains("b (timeout), c (timeout)"), "{lost}");
+    assert!(lost["cause"].as_str().unwrap().contains("voters b and c did not answer"), "{lost}");
     assert!(lost["next"].as_str().unwrap().starts_with("the work stops"), "{lost}");
     assert!(count(&leader.log(), "in jeopardy") >= 1, "{}", leader.log());
 }
@@ -30,7 +30,7 @@ fn log_explains_loss_and_wait_after_voter_flush() {
     // Another client's key keeps the leader from recovering its lease.
     let flush = "redis.call('FLUSHALL') return redis.call('SET', 'quorate:{orders}:lease', 'another')";
     voters.servers[0].command(&["EVAL", flush, "0"]).unwrap();
-    assert!(leader.wait_for_log("lost")[0]["cause"].as_str().unwrap().contains("restart, flush or failover"));
+    assert!(leader.wait_for_log("lost")[0]["cause"].as_str().unwrap().contains("did not have the lease"));
     voters.servers[0].command(&["DEL", "quorate:{orders}:lease"]).unwrap();
     let waiting =
         leader.wait_for_log("waiting: the voters are new or have restarted, so the election begins in ");

@@ -142,6 +142,7 @@ fn stale_status_file_gives_up_leadership_until_writable() {
         eventually("it leads again", || count(&one.log(), "elected") > 1);
         throughout(TTL * 2, || assert!(one.code("/livez") == 200 && !shows_stuck(&one)));
         assert_eq!(count(&one.log(), "handing over"), 1);
+        assert_eq!(fixture.history()[0]["cause"]["kind"], "statusFile");
     }
 }
 

@@ -187,7 +187,8 @@ fn resigned_pod_is_not_taken_for_an_evicted_one() {
     eventually("the standby sees it", || standby.sees_leader("first"));
     assert_eq!(first.terminate().0, Some(0));
     let _replacement = pod("replacement");
-    eventually("the eviction is known", || standby.status()["history"][1]["cause"]["kind"] == "eviction");
+    eventually("the eviction is known", || standby.status()["history"][1]["rollout"] == false);
+    assert_eq!(standby.status()["history"][1]["cause"], json!({"kind": "shutdown"}));
     assert_exported(&standby, "eviction");
 }
 
@@ -222,5 +223,5 @@ fn worker_that_stops_with_its_sidecar_has_not_failed() {
 
     let end = || quorate("history", &voters, &["--output=json"]).json()[0].clone();
     eventually("the end is recorded", || end()["ended"] == "shutdown");
-    assert_eq!(end()["cause"], json!({"kind": "stopped"}));
+    assert_eq!(end()["cause"], json!({"kind": "shutdown"}));
 }

@@ -97,6 +97,26 @@ fn slow_stop_is_one_finding_with_advice() {
 }
 
 #[test]
+fn json_has_kinds_next_to_sentences() {
+    let health = Health {
+        work_problem: Some(WorkProblem::NotReady(WorkState::Starting)),
+        ..Health::led(7, Some(Doubt::MayStillLead))
+    };
+    let expected = serde_json::json!({
+        "condition": "led",
+        "doubt": "may still lead",
+        "doubtKind": "mayStillLead",
+        "workProblem": "The leader's work is not ready: its state is starting.",
+        "workProblemKind": "notReady",
+    });
+    assert_eq!(serde_json::to_value(health).ok(), Some(expected));
+    assert_eq!(
+        serde_json::to_value(Health::led(7, None)).ok(),
+        Some(serde_json::json!({"condition": "led"}))
+    );
+}
+
+#[test]
 fn lease_is_in_doubt_after_half_its_ttl() {
     let doubt = |left| Doubt::about_lease(Duration::from_secs(left), Duration::from_secs(10));
     assert_eq!(doubt(5), None);

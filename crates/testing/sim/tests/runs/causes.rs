@@ -57,6 +57,23 @@ fn voters_are_the_cause_although_they_are_back_before_the_work_has_stopped() {
     assert_eq!(explanation(&history), "voters b and c did not answer in time");
 }
 
+/// The renewal arrives between the hard deadline and the end of the lease.
+#[test]
+fn voters_are_the_cause_if_their_renewal_comes_too_late_to_go_on() {
+    for outage_ms in (9000..10_000).step_by(200) {
+        let history = run(async |world| {
+            world.start(0, |process| quorate_sim::workloads::programs::sidecar(process, 0, false));
+            sleep(VOTER_JOIN_TIME + TTL).await;
+            world.network.next_request(links(0, 0), "confirm").await;
+            sleep(10 * MS).await;
+            stall_majority(world, outage_ms * MS);
+            sleep(3 * TTL).await;
+        });
+        let cause = history.stored_entries[0].cause();
+        assert_matches!(cause, None | Some(Cause::Voters { .. }), "after {outage_ms} ms");
+    }
+}
+
 #[test]
 fn survived_stall_does_not_hide_a_later_outage() {
     let history = disturb(async |world| {
