@@ -26,6 +26,9 @@ const LOOP_STOPS: usize = 9;
 /// leaders.
 const USUAL_HOSTS: usize = 3;
 const RESTART_WINDOW: Duration = Duration::from_mins(15);
+/// How long the workers of one host or pod may take to stop together. systemd kills them after 90 s by default, and the
+/// kubelet after 30 s.
+const SHARED_STOP_WINDOW: Duration = Duration::from_mins(2);
 
 /// The end of one leadership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,7 +103,7 @@ pub fn classify(history: &[HistoryEntry]) -> Vec<Change> {
     changes.into_iter().map(|(_, change)| change).collect()
 }
 
-/// Marks each clean stop of a process that already ran at a counted stop of another process with its identity. The
+/// Marks each clean stop of a process that already ran at a recent counted stop of another process with its identity. The
 /// workers of one host or pod pass the leadership among themselves as they stop, and that is one event.
 fn mark_shared_stops(changes: &mut [(&HistoryEntry, Change)]) {
     let mut counted: Vec<(&HistoryEntry, Duration)> = Vec::new();
@@ -112,6 +115,7 @@ fn mark_shared_stops(changes: &mut [(&HistoryEntry, Change)]) {
             (&other.identity, &other.cluster) == (&tenure.identity, &tenure.cluster)
                 && other.started != tenure.started
                 && started.time().since_1970() < *stopped
+                && change.at <= *stopped + SHARED_STOP_WINDOW
         });
         if is_shared && (is_counted || change.kind == ChangeKind::Undecided) {
             change.kind = ChangeKind::SharedStop;
@@ -158,7 +162,7 @@ fn kind(tenure: &HistoryEntry, next: Option<&HistoryEntry>) -> ChangeKind {
     };
     match tenure.meaning().map(|meaning| meaning.churn) {
         Some(ChurnRule::Fault) => ChangeKind::Fault,
-        Some(ChurnRule::UnlessRollout) if clean_stop == ChangeKind::Restart => ChangeKind::Fault,
+        Some(ChurnRule::UnlessRollout) if !tenure.is_in_pod() => ChangeKind::Fault,
         Some(ChurnRule::UnlessReleased) if tenure.is_crash_for_churn(next) => ChangeKind::Fault,
         // A later version has stored this end. An upgrade must not raise alerts, and if the end is a fault, the
         // candidates of that version export it as one.
@@ -170,9 +174,8 @@ fn kind(tenure: &HistoryEntry, next: Option<&HistoryEntry>) -> ChangeKind {
 }
 
 fn cause_label(tenure: &HistoryEntry) -> CauseLabel {
-    let is_in_pod = tenure.revision.is_some() || tenure.rollout.is_some();
     match tenure.meaning().map_or(CauseLabel::Unknown, |meaning| meaning.label) {
-        CauseLabel::Eviction if !is_in_pod => CauseLabel::Restarts,
+        CauseLabel::Eviction if !tenure.is_in_pod() => CauseLabel::Restarts,
         label => label,
     }
 }

@@ -51,6 +51,11 @@ impl CauseSlot {
         }
     }
 
+    /// Whether the candidate leads another term than `term`.
+    pub(super) fn leads_other_than(&self, term: Term) -> bool {
+        self.is_leading && self.term != Some(term)
+    }
+
     /// The cause that counts so far for the end of `term`.
     pub(super) fn cause_of(&self, term: Term) -> Option<Cause> {
         self.kept.as_ref().filter(|_| self.term == Some(term)).map(|kept| kept.cause.clone())

@@ -98,8 +98,11 @@ impl Inbox {
         change: impl FnOnce(&mut DesiredState),
     ) {
         self.post(|state| {
-            state.causes.offer(term, cause);
-            change(&mut state.desired);
+            // A late request must not end the next leadership.
+            if !term.is_some_and(|term| state.causes.leads_other_than(term)) {
+                state.causes.offer(term, cause);
+                change(&mut state.desired);
+            }
         });
     }
 

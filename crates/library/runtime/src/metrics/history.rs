@@ -46,7 +46,7 @@ fn unplanned_ends(history: &[HistoryEntry], ttl: Duration) -> RecentEventTimes {
         .map(|meaning| meaning.churn)
     {
         Some(ChurnRule::Fault) => true,
-        Some(ChurnRule::UnlessRollout) => entry.rollout != Some(true),
+        Some(ChurnRule::UnlessRollout) => !entry.is_in_pod() || entry.rollout == Some(false),
         Some(ChurnRule::UnlessReleased) => entry.is_crash_for_unplanned_changes(history.get(index + 1), ttl),
         Some(ChurnRule::Never | ChurnRule::Switchover | ChurnRule::Stop) | None => false,
     };

@@ -186,6 +186,12 @@ impl HistoryEntry {
         self.cause().as_ref().map(Meaning::of)
     }
 
+    /// Whether the leader ran in a pod, which a rollout may have replaced.
+    #[must_use]
+    pub fn is_in_pod(&self) -> bool {
+        self.revision.is_some() || self.rollout.is_some()
+    }
+
     /// Whether the leadership has ended with a failure of its work.
     #[must_use]
     pub fn is_failure(&self) -> bool {
@@ -299,6 +305,7 @@ mod tests {
             ("failed", r#","exitCode":137"#, "the command failed (exit code 137, as after SIGKILL)"),
             ("failed", r#","exitCode":1,"failure":"the startup probe failed""#, "the startup probe failed"),
             ("shutdown", r#","rollout":false"#, "the pod was evicted"),
+            ("shutdown", r#","cause":{"kind":"work","failure":{"kind":"livenessProbe"}}"#, "was shut down"),
             ("shutdown", r#","rollout":true"#, "a rollout replaced the pod"),
             ("resigned", r#","rollout":false"#, "the leader resigned, and gave no reason"),
             ("resigned", r#","rollout":false,"exitCode":0"#, "exited without an error"),

@@ -366,6 +366,14 @@ fn workers_of_one_evicted_pod_count_once_but_each_error_counts() {
 }
 
 #[test]
+fn stop_of_one_worker_does_not_hide_a_much_later_eviction() {
+    let mut history = deploy(2, 0, 50);
+    history[1].to = Some(WallTime::from_micros(5000 * SECOND_US));
+    let in_pod = |tenure| HistoryEntry { rollout: Some(false), ..tenure };
+    assert_eq!(churn_terms(history.into_iter().map(in_pod).collect()), [50, 51]);
+}
+
+#[test]
 fn one_process_that_keeps_resigning_counts_each_time() {
     let resigned = |from| HistoryEntry {
         started: Some(ProcessStart::default()),

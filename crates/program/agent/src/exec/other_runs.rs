@@ -390,7 +390,7 @@ impl DuplicateRunDetector {
     /// Whether this process is meant to repeat the run of `tenure`.
     fn is_retry_of(&self, tenure: &HistoryEntry) -> bool {
         is_earlier_pod_of_own_job(&self.contender.handle, Some(&tenure.identity))
-            || matches!(tenure.cause(), Some(Cause::Work { .. }))
+            || tenure.ended.as_deref() == Some("failed")
                 && matches!(self.acquire, Acquire::Once { retries_failures: true, .. })
     }
 

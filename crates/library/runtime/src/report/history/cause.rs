@@ -41,7 +41,7 @@ pub enum Cause {
     ClientSilent,
     /// The leader's container was killed, or Quorate in it.
     ContainerKilled,
-    /// The process of `quorate exec` was killed, and its child process has handed over.
+    /// The process of `quorate exec` or `quorate run` was killed, and its child process has handed over.
     Killed,
     /// The work did not stop, so the leader let its lease expire.
     Stuck,

@@ -30,8 +30,8 @@ pub enum ChurnRule {
 /// What a [`Cause`] means: its row in the table of causes.
 #[derive(Clone, Copy, Debug)]
 pub struct Meaning {
-    /// The word in the field `ended`. If the voters or the clocks end a lease before it lapses, that field has the
-    /// word of the `EndReason` instead.
+    /// The word in the field `ended`. A lease that is not released has the word of its `EndReason` instead, and a job
+    /// that was stopped halfway is `interrupted`.
     pub word: &'static str,
     /// Of several causes of one end, the first with the highest rank counts. A failure of the work ranks below a
     /// shutdown, because the signal for a shutdown may reach the work first.
@@ -72,7 +72,7 @@ impl Meaning {
             Cause::Interrupted           => ("interrupted", 2, Stop,           Eviction, false),
             Cause::HeldTooLong           => ("interrupted", 2, Stop,           Work,     false),
             Cause::Operator              => ("resigned",    2, Stop,           Operator, false),
-            Cause::StatusFile            => ("resigned",    3, Stop,           Work,     false),
+            Cause::StatusFile            => ("resigned",    3, Fault,          Work,     false),
             Cause::Exited                => ("resigned",    1, Stop,           Work,     false),
             Cause::Resigned              => ("resigned",    0, Stop,           Restarts, false),
             Cause::Switchover            => ("switchover",  2, Switchover,     Operator, false),
@@ -123,7 +123,7 @@ pub(crate) fn explain(cause: &Cause, by: Option<&str>, rollout: Option<bool>) ->
         Cause::ContainerKilled => {
             "the leader's container was killed, or Quorate in it, for example for lack of memory"
         }
-        Cause::Killed => "`quorate exec` was killed, for example by SIGKILL or for lack of memory",
+        Cause::Killed => "the leader's process was killed, for example by SIGKILL or for lack of memory",
         Cause::Stuck => "the work did not stop, so the leader let its lease expire",
         Cause::Unready => "the work was not ready for too long",
         Cause::Error => "the work ended with an error",

@@ -12,6 +12,8 @@ pub(super) fn decode(entry: &HistoryEntry, word: &str) -> Cause {
     let failure = entry.failure_message.as_deref().and_then(failure_from_message);
     match (&entry.recorded_cause, word) {
         (Some(Cause::Work { failure: FailureCause::HeldTooLong }), "interrupted") => Cause::HeldTooLong,
+        // Quorate 0.10.0 has stored the work's failure also if a shutdown has followed.
+        (Some(Cause::Work { .. }), "shutdown") => Cause::Shutdown,
         (Some(cause), _) => cause.clone(),
         (None, "lapsed") if entry.cut_off.as_deref() == Some(CONTAINER_KILLED) => Cause::ContainerKilled,
         (None, "lapsed") => Cause::Lapsed,

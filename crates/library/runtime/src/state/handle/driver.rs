@@ -313,8 +313,13 @@ fn ended_term(view: &ElectionView, claim: &Claim, now: Now, reason: EndReason, e
         _ => end,
     };
     let word = match cause {
-        Cause::Voters { .. } | Cause::Clock if reason != EndReason::Resigned => end_reason_str(reason),
-        Cause::Operator | Cause::StatusFile if job.is_some() => Meaning::of(&Cause::Interrupted).word,
+        Cause::Voters { .. } | Cause::Clock | Cause::StatusFile if reason != EndReason::Resigned => {
+            end_reason_str(reason)
+        }
+        // Other hosts may repeat a job that has `failed`, but not one that was stopped halfway.
+        Cause::Operator | Cause::StatusFile | Cause::Work { .. } if job == Some(JobEnd::Interrupted) => {
+            Meaning::of(&Cause::Interrupted).word
+        }
         _ => Meaning::of(&cause).word,
     };
 
