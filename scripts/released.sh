@@ -8,8 +8,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-VERSION=0.9.0
-REVISION=66405ae0
+VERSION=0.10.0
+REVISION=abd533d0d
 
 find_commit() { git rev-parse --verify --quiet "$REVISION^{commit}" 2>/dev/null; }
 

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::inject::{inject, stderr_text};
 
-const VERSIONS: [&str; 5] = ["0.1.0", "0.2.0", "0.7.0", "0.8.0", "0.9.0"];
+const VERSIONS: [&str; 6] = ["0.1.0", "0.2.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"];
 
 fn fixture(name: &str) -> Vec<u8> {
     fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/cli/fixtures/injected/{name}.yaml")))
@@ -56,7 +56,7 @@ fn new_injection_replaces_that_of_each_version() {
 
 #[test]
 fn reuse_values_keeps_settings_and_image_of_each_release() {
-    for version in ["0.7.0", "0.8.0", "0.9.0"] {
+    for version in ["0.7.0", "0.8.0", "0.9.0", "0.10.0"] {
         let output = succeeded(inject(&fixture(version), &["--reuse-values"]));
         assert_eq!(objects(&output.stdout), injected_like(version), "{version}");
         let report = stderr_text(&output);
@@ -67,7 +67,7 @@ fn reuse_values_keeps_settings_and_image_of_each_release() {
 
 /// The records of 0.9.0 do not say which options were derived.
 #[test]
-fn reuse_values_keeps_options_that_look_derived_in_last_release() {
+fn reuse_values_keeps_options_that_look_derived_in_0_9_0() {
     let output = succeeded(inject(
         &fixture("0.9.0-options"),
         &["--reuse-values", "--only=deployment/billing", "--only=ledger", "--only=report"],
@@ -76,7 +76,7 @@ fn reuse_values_keeps_options_that_look_derived_in_last_release() {
 }
 
 #[test]
-fn reuse_values_keeps_nested_job_of_last_release_and_gives_reason_for_nested_service() {
+fn reuse_values_keeps_nested_job_of_0_9_0_and_gives_reason_for_nested_service() {
     let reuse = |script: &str| {
         let mut billing = objects(&fixture("0.9.0")).remove(0);
         let command = billing["spec"]["template"]["spec"]["containers"][0]["command"].as_array_mut().unwrap();

@@ -1,5 +1,5 @@
-//! Flags and variables that would override the election, the key prefix or the voters. The last release's
-//! charts accept most of them, and record the values in their place.
+//! Flags and variables that would override the election, the key prefix or the voters. The charts of 0.9.0
+//! accept most of them, and record the values in their place.
 //!
 //! The guard gets what those charts have rendered, because only a cluster could look it up.
 //! tests/cluster/releases/overrides.rs has the same under a real `helm upgrade`.
@@ -7,7 +7,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use quorate_testkit::released_charts;
+use quorate_testkit::charts_with_overrides;
 use serde_json::{Value, json};
 use tempfile::{NamedTempFile, TempDir};
 
@@ -172,7 +172,7 @@ fn lists(mode: Mode, setting: &Setting) -> Vec<(&'static str, Value)> {
 /// Crosses each setting with each way to give it.
 fn assert_guard_holds(mode: Mode) {
     let present = Parent::new(repo_root(), mode);
-    let released = released_charts().map(|folder| Parent::new(folder.path(), mode));
+    let released = charts_with_overrides().map(|folder| Parent::new(folder.path(), mode));
     for setting in settings() {
         let as_value = json!({setting.key: setting.value});
         let advice = format!("set quorate.{} to {}", setting.key, setting.value);
@@ -187,7 +187,7 @@ fn assert_guard_holds(mode: Mode) {
             assert!(refusal.contains(&format!("quorate.{list} has ")), "{refusal}");
             assert_eq!(refusal.contains(&advice), has_effect, "{refusal}");
 
-            // The last release refuses the flags in `extraArgs` itself.
+            // 0.9.0 refuses the flags in `extraArgs` itself.
             let Some(released) = released.as_ref().filter(|_| list != "extraArgs") else { continue };
             let installed = released.install(&values);
             let mut moved = as_value.clone();
@@ -270,7 +270,7 @@ fn empty_variable_and_words_of_worker_are_no_overrides() {
 
 #[test]
 fn other_installed_overrides_can_be_moved_but_not_deleted() {
-    let Some(folder) = released_charts() else { return };
+    let Some(folder) = charts_with_overrides() else { return };
     let released = Parent::new(folder.path(), Mode::Exec);
     let present = Parent::new(repo_root(), Mode::Exec);
     let sentinel = "redis+sentinel://s1,s2:1/main?db=1";
@@ -301,7 +301,7 @@ fn other_installed_overrides_can_be_moved_but_not_deleted() {
 
 #[test]
 fn unreadable_installed_override_needs_confirmation_and_shows_no_password() {
-    let Some(folder) = released_charts() else { return };
+    let Some(folder) = charts_with_overrides() else { return };
     let released = Parent::new(folder.path(), Mode::Exec);
     let present = Parent::new(repo_root(), Mode::Exec);
     let from_map = json!({"configMapKeyRef": {"name": "settings", "key": "prefix"}});

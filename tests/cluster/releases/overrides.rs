@@ -1,10 +1,10 @@
-//! Releases of the last version whose flags or variables override the election, and rollbacks across a change of the election.
+//! Releases of 0.9.0 whose flags or variables override the election, and rollbacks across a change of the election.
 //! Only the last test has candidates, because the guards need only the API server.
 
 use std::path::Path;
 
+use quorate_testkit::charts_with_overrides;
 use quorate_testkit::process::outcome;
-use quorate_testkit::released_charts;
 use tempfile::TempDir;
 
 use crate::harness::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, repo_root};
@@ -19,7 +19,7 @@ const CONFIRMED: &str = "votersChanged=iStoppedEverything";
 struct TwoCharts<'a> {
     namespace: &'a TestNamespace,
     terminal: Terminal,
-    /// The paths of the last release's chart and of the present one, each followed by the values of all revisions.
+    /// The paths of the chart of 0.9.0 and of the present one, each followed by the values of all revisions.
     charts: [String; 2],
     /// What the keys of Quorate's values begin with.
     path: &'static str,
@@ -119,7 +119,7 @@ fn variable(name: &str, value: &str) -> [String; 2] {
 #[test]
 #[ignore = "tier 3"]
 fn chart_moves_overridden_election_and_guards_rollbacks() {
-    let Some(released) = released_charts() else { return };
+    let Some(released) = charts_with_overrides() else { return };
     for helm in HELMS {
         let namespace = TestNamespace::new("override");
         TwoCharts::of_chart(&namespace, helm, released.path())
@@ -130,7 +130,7 @@ fn chart_moves_overridden_election_and_guards_rollbacks() {
 #[test]
 #[ignore = "tier 3"]
 fn library_chart_moves_overridden_election_and_guards_rollbacks() {
-    let Some(released) = released_charts() else { return };
+    let Some(released) = charts_with_overrides() else { return };
     let [name, value] = variable("QUORATE_ELECTION", "b");
     for helm in HELMS {
         let namespace = TestNamespace::new("override-library");
@@ -143,7 +143,7 @@ fn library_chart_moves_overridden_election_and_guards_rollbacks() {
 #[test]
 #[ignore = "tier 3"]
 fn rollback_to_overridden_voters_works_until_they_change() {
-    let Some(released) = released_charts() else { return };
+    let Some(released) = charts_with_overrides() else { return };
     let [name, value] = variable("QUORATE_VOTERS", "redis://other");
     for helm in HELMS {
         let namespace = TestNamespace::new("override-voters");
@@ -167,7 +167,7 @@ fn rollback_to_overridden_voters_works_until_they_change() {
 #[test]
 #[ignore = "tier 3"]
 fn prefix_does_not_move_under_injected_pods() {
-    let Some(released) = released_charts() else { return };
+    let Some(released) = charts_with_overrides() else { return };
     let [name, value] = variable("QUORATE_KEY_PREFIX", "shop");
     for helm in HELMS {
         let namespace = TestNamespace::new("override-prefix");
@@ -188,7 +188,7 @@ fn prefix_does_not_move_under_injected_pods() {
 #[test]
 #[ignore = "tier 3"]
 fn documented_steps_move_override_in_rendered_manifests() {
-    let Some(released) = released_charts() else { return };
+    let Some(released) = charts_with_overrides() else { return };
     let namespace = TestNamespace::new("override-rendered");
     let release = TwoCharts::of_chart(&namespace, HELMS[1], released.path());
     let sync = |version: usize, values: &str| {
@@ -209,13 +209,13 @@ fn documented_steps_move_override_in_rendered_manifests() {
 #[test]
 #[ignore = "tier 3"]
 fn one_worker_runs_while_override_moves_and_is_rolled_back() {
-    let Some(released) = released_charts() else { return };
+    let Some(released) = charts_with_overrides() else { return };
     let values = format!("{WORKER} --set replicas=2 --wait --timeout=5m");
     let fixture = WorkerFixture::of("override-live", |namespace| {
         Terminal::with_helm(namespace, HELMS[0]).run(&format!(
             "helm install leader {}/charts/quorate {values} --set 'work.options={{--election=b}}' --set image.tag={}",
             released.path().display(),
-            // The last release's program for tests needs libraries that the worker's image may lack.
+            // The cluster has no image of 0.9.0.
             env!("CARGO_PKG_VERSION")
         ));
     });

@@ -197,7 +197,7 @@ fn shapes() -> Vec<Shape> {
     [hand_written_shapes(), lookalike_shapes(), written_shapes(), library_shapes()].concat()
 }
 
-/// The templates that the chart writes, and that this version and the last release have injected.
+/// The templates that the chart writes, and that this version and 0.9.0 have injected.
 fn written_shapes() -> Vec<Shape> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let of_chart = |file: &str, values: &str| {

@@ -84,9 +84,11 @@ fn mixed_versions_read_each_others_failures() {
 
     let history = later.status()["history"].take();
     let [of_old, of_new] = ["old", "new"].map(|identity| failure_of(&history, identity).unwrap());
-    assert_eq!(of_old["cause"], serde_json::json!({"kind": "work", "failure": {"kind": "healthCheck"}}));
-    assert_eq!(of_old["failure"], "the health check failed");
-    assert_eq!(of_new["failure"], "the health check failed with exit code 7");
+    let failure = serde_json::json!({"kind": "healthCheck", "detail": {"kind": "exit", "code": 7}});
+    for led in [&of_old, &of_new] {
+        assert_eq!(led["cause"], serde_json::json!({"kind": "work", "failure": failure}));
+        assert_eq!(led["failure"], "the health check failed with exit code 7");
+    }
 
     let mut line = Command::new(old);
     line.env_clear().env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");

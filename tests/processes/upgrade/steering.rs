@@ -106,7 +106,7 @@ fn slow_stop_is_reported_next_to_the_last_release() {
 
         let (code, printed) = rollout.command(Current, &["switchover", &to, "--ready-timeout=1s"]);
         assert!(code == Some(75) && printed.contains("the request still stands"), "{printed}");
-        assert_eq!(printed.contains("was asked to stop its work"), leading == Current, "{printed}");
+        assert!(printed.contains("was asked to stop its work"), "{printed}");
         let status = rollout.json(Last, "status");
         assert_eq!(status["candidates"].as_array().unwrap().len(), 2, "{status}");
         assert_eq!([&status["work"], &rollout.agents[0].status()["work"]], ["stopping"; 2]);

@@ -47,7 +47,7 @@ use quorate_proto::{
 use quorate_redis::{Endpoint, Reply, Scope, Voter, VoterSettings};
 
 pub use self::cluster::Cluster;
-pub use self::releases::{last_release, released_charts, released_program};
+pub use self::releases::{charts_with_overrides, last_release, released_charts, released_program};
 pub use self::sentinels::Sentinels;
 
 /// A timeout that is longer than any loopback operation takes on a busy machine.

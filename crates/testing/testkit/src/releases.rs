@@ -28,14 +28,25 @@ pub fn released_program() -> Option<PathBuf> {
 /// A folder with `charts` and `deploy` of the last release. `None` if the repository's history is missing.
 #[must_use]
 pub fn released_charts() -> Option<TempDir> {
-    let commit = printed_by(script().arg("--commit"))?;
+    Some(charts_at(&printed_by(script().arg("--commit"))?))
+}
+
+/// Like [`released_charts`], but of 0.9.0, whose charts let flags and variables override the election. Installed
+/// releases may still have such revisions.
+#[must_use]
+pub fn charts_with_overrides() -> Option<TempDir> {
+    // The script fetches the history if it is missing.
+    printed_by(script().arg("--commit")).map(|_| charts_at("66405ae0"))
+}
+
+fn charts_at(commit: &str) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     let archive = r#"git archive "$0" charts deploy | tar --extract --directory "$1""#;
     let mut shell = Command::new("bash");
     stdout_of(
-        shell.args(["-o", "pipefail", "-c", archive, &commit]).arg(folder.path()).current_dir(REPOSITORY),
+        shell.args(["-o", "pipefail", "-c", archive, commit]).arg(folder.path()).current_dir(REPOSITORY),
     );
-    Some(folder)
+    folder
 }
 
 fn printed_by(script: &mut Command) -> Option<String> {
