@@ -1487,6 +1487,7 @@ topk by ({{ .by }}, shard, rank) (1,
 {{- end }}
 
 {{/* A Prometheus template that continues the description: with the known cause of more than half of the changes, or else with all causes.
+Under vmalert, the recorded causes can add up to more than the alert's count, so `topk` keeps one of those that exceed half of it.
 If `query` has no result, as in Grafana, the template adds nothing. `%q` makes a label's value a string of PromQL. */}}
 {{- define "quorate-sidecar.causesInWords" -}}
 {{- $labels := print .alertScope (ternary "" ", quorate_dev_release" .isPlain) | splitList ", " -}}
@@ -1498,7 +1499,7 @@ If `query` has no result, as in Grafana, the template adds nothing. `%q` makes a
 {{- if ne .alertScope .scope }}{{ $causes = printf "(%s) and on (cluster) topk(1, quorate:lease_churn%s)" $causes $own }}{{ end -}}
 {{ printf `{{- $scope := printf "%s=%%q" $labels.%s }}` (join "=%q," $labels) (join " $labels." $labels) }}
 {{ printf `{{- $all := printf "max by (cause) (%s)" $scope $labels.election $labels.shard }}` $causes }}
-{{`{{- $main := printf "%s > %v / 2 unless label_replace(vector(1), 'cause', 'unknown', '', '')" $all $value | query }}
+{{`{{- $main := printf "topk(1, %s > %v / 2 unless label_replace(vector(1), 'cause', 'unknown', '', ''))" $all $value | query }}
 {{- range or $main (query $all) | sortByLabel "cause" }}{{ $cause := .Labels.cause }},
 {{ if ge .Value $value }}each time{{ else if $main }}mostly{{ else if eq .Value 1.0 }}once{{ else }}{{ .Value }} times{{ end }}
 {{ if eq $cause "voters" }}because voters did not answer or denied the lease

@@ -235,7 +235,7 @@ groups:
             {{ $value | humanize }} times in 15 minutes, not counting rollouts
             {{- $scope := printf "job=%q,namespace=%q,kubernetes_namespace=%q,k8s_namespace_name=%q" $labels.job $labels.namespace $labels.kubernetes_namespace $labels.k8s_namespace_name }}
             {{- $all := printf "max by (cause) (quorate:lease_churn_by_cause{%[1]s,election=%[2]q,shard=%[3]q} or quorate:lease_churn_by_cause{%[1]s,shard=%[2]q})" $scope $labels.election $labels.shard }}
-            {{- $main := printf "%s > %v / 2 unless label_replace(vector(1), 'cause', 'unknown', '', '')" $all $value | query }}
+            {{- $main := printf "topk(1, %s > %v / 2 unless label_replace(vector(1), 'cause', 'unknown', '', ''))" $all $value | query }}
             {{- range or $main (query $all) | sortByLabel "cause" }}{{ $cause := .Labels.cause }},
             {{ if ge .Value $value }}each time{{ else if $main }}mostly{{ else if eq .Value 1.0 }}once{{ else }}{{ .Value }} times{{ end }}
             {{ if eq $cause "voters" }}because voters did not answer or denied the lease

@@ -107,6 +107,19 @@ fn alert_says_mostly_only_of_known_cause_of_more_than_half() {
     assert_all(&release_rules(&[]), &cases);
 }
 
+/// Under vmalert, the alert's count and the recorded causes can come from different evaluations.
+#[test]
+fn alert_says_mostly_of_one_cause_although_recorded_causes_exceed_its_count() {
+    let outdated = |cause: &str, count: u8| {
+        let series = format!(r#"quorate:lease_churn_by_cause{{namespace="n",election="l",cause="{cause}"}}"#);
+        vec![json!({"series": series, "values": format!("{count}x9")})]
+    };
+    let present = || changes(POD_A, &["work", "work", "work", "work", "stall"]);
+    let cases = [outdated("voters", 3), outdated("unknown", 5)]
+        .map(|outdated| single_case(&[present(), outdated], 5, ", mostly {work}"));
+    assert_all(&release_rules(&[]), &cases);
+}
+
 #[test]
 fn each_change_has_one_cause_whatever_candidates_report() {
     let four = || churn(POD_A, 4);
@@ -147,7 +160,7 @@ fn each_change_has_one_cause_whatever_candidates_report() {
     assert_all(&release_rules(&[]), &cases);
 }
 
-/// Candidates of the last release export no causes.
+/// Prometheus may lack the series of causes, for example because a filter drops them.
 #[test]
 fn alert_claims_nothing_about_changes_without_cause() {
     let cases = [
