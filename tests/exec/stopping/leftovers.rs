@@ -214,6 +214,29 @@ fn orphans_of_promotable_server_are_stopped_with_warning() {
     assert_eq!(one.wait_for_log(WARNING)[0]["reason"], "server_ended");
 }
 
+#[test]
+#[ignore = "tier 2"]
+fn running_hook_or_check_is_no_child_of_the_crashed_command() {
+    let promote = ["--demote=true", "--promote"].as_slice();
+    let check = ["--health-timeout=10m", "--children-timeout=0", "--health-cmd"].as_slice();
+    for isolation in isolation_modes() {
+        for options in [promote, check] {
+            for (child, cut_off) in [("", None), ("sleep 600 &", Some("children"))] {
+                let fixture = ExecFixture::new(LONG_TTL);
+                let line = format!("{child} until test -e crash; do sleep 0.05; done; exit 3");
+                let helper = format!("touch {}; sleep 600; true", fixture.file("helping"));
+                let one = fixture.exec("one", &[options, &[&helper], &isolation].concat(), &line);
+                fixture.wait_for_file("helping");
+                fs::write(fixture.path("crash"), "").unwrap();
+                let failed = || fixture.history().into_iter().find(|led| led["exitCode"] == 3);
+                eventually("the crash is recorded", || failed().is_some());
+                assert_eq!(failed().unwrap()["cutOff"].as_str(), cut_off, "{options:?} {isolation:?}");
+                assert_eq!(count(&one.log(), WARNING) > 0, cut_off.is_some(), "{options:?} {isolation:?}");
+            }
+        }
+    }
+}
+
 /// A worker below a shell. At SIGTERM it runs `on_term`. Its task notes the signal, and ends when `go`
 /// exists.
 fn worker_below_a_shell(fixture: &ExecFixture, isolation: [&str; 2], on_term: &str) -> Agent {

@@ -101,6 +101,12 @@ impl Children {
         Ok(child)
     }
 
+    /// The process groups of the started children that have not ended. Once the command has ended, these are
+    /// the groups of its checks, probes and hooks.
+    pub(super) fn running_groups(&self) -> Vec<Pid> {
+        self.starter.0.borrow().exit_waiters.iter().map(|(pid, _)| *pid).collect()
+    }
+
     /// Reaps all children that have ended. Returns whether any is left.
     pub(super) fn reap(&self) -> bool {
         loop {

@@ -105,7 +105,7 @@ impl LeaderRun {
         self.lease.apply_renewals(kill_timer, now.at);
 
         if self.work.exit_status.is_some() && self.kill_deadline.is_none() {
-            self.wait_for_children(now.at);
+            self.wait_for_children(now.at, spawner);
         }
         if self.kill_deadline.is_none()
             && let Some((reason, kill_deadline)) = self.lease.check_soft_deadline(transitions, now)
@@ -156,7 +156,7 @@ impl LeaderRun {
 
     /// Gives leftover processes time to finish after the command has exited by itself, and stops them when
     /// the time is over.
-    fn wait_for_children(&mut self, now: Moment) {
+    fn wait_for_children(&mut self, now: Moment, spawner: &Spawner) {
         let Some(ended) = self.work.exit_status else { return };
         if self.children_deadline.is_none() {
             // With `--on-exit hold`, the leader stays ready after its command has succeeded.
@@ -174,7 +174,7 @@ impl LeaderRun {
         if self.children_deadline.take_if(|deadline| is_past_max_hold || !now.is_before(*deadline)).is_some()
         {
             let reason = if is_past_max_hold { "hold_at_most" } else { CHILDREN_TIMEOUT_REASON };
-            self.work.mark_children_stopped(&self.plan, reason);
+            self.work.mark_children_stopped(&self.plan, &spawner.children, reason);
             self.tighten_kill_deadline(KillDeadline::after(now, self.plan.task.stop_grace));
         }
     }
@@ -209,7 +209,7 @@ impl LeaderRun {
         } else if self.children_deadline.take().is_some() {
             self.work.children_stop_reason = Some(reason);
             self.work.stop_cause = self.stop_cause(reason);
-            self.work.mark_children_stopped(&self.plan, end_reason_str(reason));
+            self.work.mark_children_stopped(&self.plan, &spawner.children, end_reason_str(reason));
         } else if self.pre_stop.is_some() && reason != EndReason::Resigned {
             self.send_stop_signal();
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill, killpg};
-use nix::unistd::Pid;
+use nix::unistd::{Pid, getpgid};
 use quorate_proto::{EndReason, Moment, Term, words};
 use quorate_work_contract::{Claim, CutOff};
 use tokio::sync::oneshot;
@@ -14,7 +14,7 @@ use super::signal_permissions::SignalPermissionMonitor;
 use super::stop_order::{StopSignalSequencer, UNLIMITED_DEPTH};
 use super::{CommandPlan, StopCause};
 use crate::activity::CLOSE_GRACE_PERIOD;
-use crate::command::children::Child;
+use crate::command::children::{Child, Children};
 use crate::command::signal_forwarding::may_stop_command;
 use crate::guardian::unkillable::HIDDEN_PROCESS_REMEDY;
 use crate::processes::{self, Descendant, Descendants, ProcessExit, SignalOutcome};
@@ -208,13 +208,23 @@ impl ProcessTree {
             && !(left.is_complete && are_daemons);
     }
 
-    /// Records that the command's leftover processes have to stop now, and logs a warning.
-    pub(super) fn mark_children_stopped(&mut self, plan: &CommandPlan, reason: &str) {
-        self.were_children_stopped = true;
-        let left = Descendants::find();
-        self.check_job_is_complete(plan, &left);
-
+    /// Records that the command's leftover processes have to stop now, and logs a warning. Does nothing if
+    /// only checks, probes or hooks still run, because the command has not started those.
+    pub(super) fn mark_children_stopped(&mut self, plan: &CommandPlan, children: &Children, reason: &str) {
+        let helpers = children.running_groups();
+        let mut left = Descendants::find();
+        left.found.retain(|one| match getpgid(Some(one.pid)) {
+            Ok(group) => !helpers.contains(&group),
+            Err(error) => error != Errno::ESRCH,
+        });
         let running = || left.running_from(plan.isolation.command_tree_depth());
+        // Without helpers, the remaining child is the command's, even if it has forked away from the search.
+        if !helpers.is_empty() && left.is_complete && running().next().is_none() {
+            return;
+        }
+
+        self.were_children_stopped = true;
+        self.check_job_is_complete(plan, &left);
         let processes: Vec<_> = running().take(MAX_NAMED_PROCESSES).map(Descendant::label).collect();
         let remedy = if running().any(|one| one.is_daemon) {
             Some(

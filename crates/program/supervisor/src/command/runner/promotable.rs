@@ -247,7 +247,7 @@ impl PromotableProcess {
                 KillDeadline::after_drain(now.at, left)
             }));
             if left.is_none() && !work.was_killed() {
-                work.mark_children_stopped(&self.plan, "server_ended");
+                work.mark_children_stopped(&self.plan, &spawner.children, "server_ended");
             }
             if let Some(promoted_term) = &self.promoted_term {
                 self.link.report(Report::Work(promoted_term.lease.term, WorkState::Stopping));
