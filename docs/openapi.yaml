@@ -103,9 +103,15 @@ paths:
           in: query
           description: "`false` ends the hold of `holdAtLeastMs`, for work that has failed or has not begun."
           schema: { type: boolean, default: true }
+        - name: cause
+          in: query
+          description: >-
+            Why a leadership ends, for the history and the churn alert. `shutdown` means that the program was told to stop, and `error`
+            that its work has failed. It has no effect on a lock, or once the agent has told the work to stop.
+          schema: { type: string, enum: [shutdown, error] }
       responses:
         "204": { description: "Others can take the name, once `holdAtLeastMs` has passed. Also if the lease was over or unknown." }
-        "400": { $ref: "#/components/responses/Error", description: "`bad-request`: an unknown query during a hold. The work counts as ended, and the hold goes on." }
+        "400": { $ref: "#/components/responses/Error", description: "`bad-request`: an unknown `cause`, or another unknown query during a hold. The work counts as ended, and a hold goes on." }
         "403": { $ref: "#/components/responses/Error", description: "`forbidden`: see who may ask in docs/libraries/http.md." }
 
   /holder:
@@ -866,7 +872,7 @@ components:
         afterRelease: { type: boolean, description: "True if the previous leader is known to have released its lease." }
         expiredTerm: { $ref: "#/components/schemas/Term", description: "The previous leader's term, if its lease expired." }
         address: { type: string, description: "The leader's `advertise` address." }
-        started: { type: string, format: date-time, description: "When the leader's process started, in microseconds. It tells the processes of one host or pod apart." }
+        started: { type: string, format: date-time, description: "When Quorate started in the leader's process, in microseconds. It tells the processes of one host or pod apart." }
         failure: { type: string, description: "Which health check, probe or hook failed, as a message for people." }
         cause: { $ref: "#/components/schemas/Cause" }
         explanation: { type: string, description: "The cause as a sentence for people, as in `quorate history`. The wording may change." }
