@@ -704,6 +704,10 @@ components:
           address: { type: [string, "null"] }
           priority: { type: integer, minimum: 0 }
           unable: { type: [string, "null"], description: Why it cannot lead. }
+          standbyExitCode:
+            type: integer
+            description: Under `--promote`, the exit code of a command that has failed in the last two minutes while the candidate stood by.
+          slot: { type: integer, minimum: 0, description: The slot of `--limit` that it holds. Only in the status of one slot. }
           revision: { $ref: "#/components/schemas/Revision" }
 
     AbsentRevisions:

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_admin::status::CandidateReport;
 use quorate_admin::wording::abbreviate_names;
+use quorate_steering::health::standby_failures;
 use quorate_steering::{RevisionStanding, RevisionStatus};
 
 use crate::cli::style::TextStyle;
@@ -21,6 +22,11 @@ fn describe_candidate(
     let silent = silent_ms.map(|ms| format!("silent; its last status is {} s old", ms / 1000));
     let more: Vec<_> = priority.into_iter().chain(unable).chain(silent).collect();
     if more.is_empty() { identity.clone() } else { format!("{identity} ({})", more.join("; ")) }
+}
+
+/// The candidates whose command has failed while they stood by, if any.
+pub(super) fn standby_problem(candidates: &[CandidateReport]) -> Option<String> {
+    standby_failures(candidates.iter().map(|one| (one.identity.as_str(), one.standby_exit_code)))
 }
 
 /// A warning if the candidates belong to several workloads or namespaces without declaring a shared election,

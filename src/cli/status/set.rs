@@ -29,6 +29,9 @@ pub(super) fn table(set: &SetReport, colour_mode: ColourMode) -> String {
     let are_voters_new = set.elections.first().is_some_and(|first| first.are_voters_new);
     write_field("elections", &state, if are_voters_new { TextStyle::None } else { mark });
     findings::lines(&set.findings, &mut write_field);
+    if let Some(problem) = candidates::standby_problem(&set.candidates) {
+        write_field("problem", &problem, TextStyle::Bad);
+    }
 
     if let Some(first) = set.elections.first() {
         write_field("voters", &table::voter_summary(first), table::voter_summary_style(first));

@@ -36,7 +36,7 @@ pub(super) fn table(
     health_lines(report, wall_us, &mut write_field);
     if let Some(holders) = slot_holders(slots) {
         write_field("others", &holders, TextStyle::None);
-        findings::lines(&slot_findings(slots), &mut write_field);
+        findings::lines(&slot_findings(report, slots), &mut write_field);
     }
     if let Some(pause) = &report.pause {
         write_field("paused", &pause.details(), TextStyle::Warn);
@@ -103,6 +103,9 @@ fn health_lines(report: &Report, wall_us: u64, write_field: &mut impl FnMut(&str
     if let Some(WorkProblem::DoesNotStop(stop)) = &health.work_problem {
         write_field("problem", &stop.to_string(), TextStyle::Bad);
     }
+    if let Some(problem) = candidates::standby_problem(&report.candidates) {
+        write_field("problem", &problem, TextStyle::Bad);
+    }
     if let Some(failures) = &health.failures {
         let often = match failures.count {
             1 => String::new(),
@@ -124,8 +127,12 @@ fn slot_holders(slots: &[ElectionSummary]) -> Option<String> {
     (!slots.is_empty()).then(|| holders.collect::<Vec<_>>().join(", "))
 }
 
-fn slot_findings(slots: &[ElectionSummary]) -> Vec<Finding> {
-    health::findings(slots.iter().map(|slot| (slot.election.as_str(), &slot.health)))
+/// The findings about all slots, of which `first` is slot 0. Empty without `exec --limit`.
+fn slot_findings(first: &Report, others: &[ElectionSummary]) -> Vec<Finding> {
+    let first = (!others.is_empty()).then_some((first.election.as_str(), &first.health));
+    health::findings(
+        first.into_iter().chain(others.iter().map(|slot| (slot.election.as_str(), &slot.health))),
+    )
 }
 
 /// Summarizes the report in one line. `wall_us` is this host's Unix time.
@@ -145,7 +152,7 @@ pub(super) fn line(report: &Report, slots: &[ElectionSummary], wall_us: u64) -> 
         (None, failures) => failures.map_or_default(|failures| format!(", before that {}", failures.reason)),
     };
     let slots = slot_holders(slots).map_or_default(|holders| format!("; {holders}"))
-        + &findings::summary(&slot_findings(slots));
+        + &findings::summary(&slot_findings(report, slots));
     format!(
         "{at}{}{term}{work}{pause}{slots}; {}{}{}\n",
         leader_summary(report),

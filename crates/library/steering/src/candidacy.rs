@@ -443,8 +443,11 @@ impl Steering {
         self.view.begin_read(now, first_read_timeout(self.voter_timeout()));
         self.local.candidate.is_overloaded =
             self.is_election_set() && self.admission.load().renewal_delay.is_some();
-        if self.is_election_set() && self.work.is_some() {
-            self.local.refresh_backoffs(&self.entries, now);
+        if self.work.is_some() {
+            self.local.refresh_standby_exit_code(&self.entries, now);
+            if self.is_election_set() {
+                self.local.refresh_backoffs(&self.entries, now);
+            }
         }
 
         let note = self.local.note(self.note_ttl());

@@ -15,7 +15,7 @@ use quorate_runtime::{HistoryEntry, WallTime, WorkState};
 use serde::{Serialize, Serializer};
 
 pub use self::failures::RecentFailures;
-pub use self::findings::{Finding, FindingKind, findings};
+pub use self::findings::{Finding, FindingKind, findings, standby_failures};
 use crate::roster::LeaderWork;
 use crate::roster::stops::SlowStop;
 

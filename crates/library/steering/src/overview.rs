@@ -6,7 +6,8 @@ use quorate_runtime::{
 };
 use serde::Serialize;
 
-use crate::health::{Condition, Finding, FindingKind, Health, sentence};
+use crate::health::{Condition, Finding, FindingKind, Health, sentence, standby_failures};
+use crate::roster::CandidateStatus;
 
 /// Why nobody leads although a quorum of voters responds. Has no final full stop.
 pub const TOO_FEW_CAN_VOTE: &str = "too few voters can vote yet in an election. A running candidate lets them join \
@@ -47,13 +48,16 @@ impl Overview {
     pub(crate) fn of_election(snapshot: &Snapshot, health: &Health) -> Self {
         let name = snapshot.leader.as_ref().and_then(|leader| leader.identity.as_deref());
         let name = name.unwrap_or("a candidate without a name");
-        let headline = match (health.condition, health.doubt) {
+        let lease = match (health.condition, health.doubt) {
             (Condition::Led, Some(doubt)) => format!("{name} {doubt}"),
             (Condition::Led, None) => format!("{name} leads"),
             (Condition::Unknown, _) => "The leader is unknown".to_owned(),
             (Condition::Vacant | Condition::Paused, _) => "Nobody leads".to_owned(),
             (Condition::Free, _) => "This slot is free".to_owned(),
         };
+        // The failure comes first, because a browser's tab shows only the beginning.
+        let failure = health.ongoing_failures().map(|failures| FindingKind::of_failures(failures).label());
+        let headline = failure.map_or_default(|label| format!("{label}\n")) + &lease;
 
         let is_reserved = snapshot.voter.iter().any(|voter| voter.reserved);
         let is_unknown = health.condition == Condition::Unknown;
@@ -61,7 +65,10 @@ impl Overview {
             Electorate::of(snapshot).problem(is_reserved, health.condition != Condition::Led, is_unknown);
         Self {
             headline,
-            is_fault: is_unknown || health.condition == Condition::Vacant || health.doubt.is_some(),
+            is_fault: is_unknown
+                || health.condition == Condition::Vacant
+                || health.doubt.is_some()
+                || failure.is_some(),
             problem: problem.or_else(|| health.work_problem.as_ref().map(|problem| format!("{problem}."))),
         }
     }
@@ -85,6 +92,13 @@ impl Overview {
             is_fault: findings.iter().any(|finding| finding.is_fault),
             problem: electorate.problem(is_reserved, has(FindingKind::Vacant), has(FindingKind::Unknown)),
         }
+    }
+
+    /// Adds the failures of the standbys' commands, unless there is a more important problem.
+    pub(crate) fn with_standbys(mut self, candidates: &[CandidateStatus]) -> Self {
+        let codes = candidates.iter().map(|one| (one.identity.as_str(), one.standby_exit_code));
+        self.problem = self.problem.or_else(|| standby_failures(codes).as_deref().map(sentence));
+        self
     }
 }
 

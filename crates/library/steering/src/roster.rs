@@ -64,6 +64,9 @@ pub struct CandidateStatus {
     /// Why the candidate could not lead now: a message without a full stop.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unable: Option<String>,
+    /// The exit code, if the candidate's command has recently failed while it stood by, as under `--promote`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standby_exit_code: Option<u8>,
     /// The candidate is unable to lead only because of a handover.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_handing_over: bool,
@@ -169,7 +172,8 @@ impl CandidateStatus {
 
     /// Serializes the status, dropping the least important fields until it fits the voters' size limit.
     pub(crate) fn note(&self, ttl: Duration) -> Note {
-        let shorten: [fn(&mut Self); 13] = [
+        let shorten: [fn(&mut Self); 14] = [
+            |status| status.standby_exit_code = None,
             |status| status.kept_ms = None,
             |status| status.backoffs = None,
             |status| status.leads = None,

@@ -175,7 +175,9 @@ impl ElectionStatus {
         let snapshot = view.snapshot(now);
         let shared = Shared::new(directory, entry.name(), Electorate::of(&snapshot), now);
         let knowledge = LeaderKnowledge::new(entry, view, shared);
-        Self { overview: Overview::of_election(&snapshot, &knowledge.health), snapshot, knowledge }
+        let overview =
+            Overview::of_election(&snapshot, &knowledge.health).with_standbys(&entry.candidates(now.at));
+        Self { snapshot, knowledge, overview }
     }
 }
 
@@ -208,7 +210,8 @@ impl SetStatus {
         };
         let usual = (!elections.is_empty()).then_some(usual);
         let is_reserved = elections.iter().any(|one| one.reserved);
-        let overview = Overview::of_set(&findings, usual, locks, electorate, is_reserved);
+        let overview = Overview::of_set(&findings, usual, locks, electorate, is_reserved)
+            .with_standbys(&directory.candidates(now.at));
 
         let describe = |VoterStatus { name, reachable, standing, error, .. }| SetVoter {
             name,

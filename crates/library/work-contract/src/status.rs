@@ -9,6 +9,9 @@ use quorate_proto::{Moment, Term};
 
 use crate::{Claim, CutOff, FailureCause, JobEnd, RunResult, WorkState};
 
+/// For how long a standby's crash is reported. That is twice the longest backoff, so a crash loop shows without gaps.
+const STANDBY_CRASH_SHOWN_FOR: Duration = Duration::from_mins(2);
+
 /// What has happened to the work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WorkEvent {
@@ -35,6 +38,8 @@ pub enum WorkEvent {
     Failed(Term, FailureCause),
     /// The command of this term has ended by itself with this error code. Its lease may be kept after that.
     Crashed(Term, u8),
+    /// The command has ended by itself with this error code while the candidate stood by, as under `--promote`.
+    StandbyCrashed(u8),
     /// The work has failed, and this candidate does not retry it before the given instant.
     RetryAt(Moment),
     /// The command of this term has exited with 0. The command runs again after a delay, if the term lasts.
@@ -72,6 +77,8 @@ struct Command {
     latest: Option<TermWork>,
     retry_at: Option<Moment>,
     crashed_term: Option<Term>,
+    /// When the command last crashed on a standby, and its exit code.
+    standby_crash: Option<(Moment, u8)>,
     job: Option<(Term, JobEnd)>,
     results: WorkResults,
 }
@@ -133,6 +140,7 @@ impl WorkStatus {
                 command.crashed_term = Some(term);
                 return command.fail(term, FailureCause::Exit { code }, now);
             }
+            (WorkEvent::StandbyCrashed(code), Some(command)) => command.standby_crash = Some((now, code)),
             (WorkEvent::RetryAt(at), Some(command)) => command.retry_at = Some(at),
             (WorkEvent::Restarting(term, cut_off), Some(command)) => command.restart(term, cut_off),
             (WorkEvent::Result(term, run), Some(command)) => {
@@ -194,6 +202,13 @@ impl WorkStatus {
     #[must_use]
     pub fn has_failed_since(&self, since: Moment) -> bool {
         self.command.and_then(|command| command.retry_at).is_some_and(|at| since.boot_ns() < at.boot_ns())
+    }
+
+    /// The exit code, if the command has recently crashed while the candidate stood by. No term records that.
+    #[must_use]
+    pub fn standby_exit_code(&self, now: Moment) -> Option<u8> {
+        let (at, code) = self.command?.standby_crash?;
+        (now.observer_elapsed(at) < STANDBY_CRASH_SHOWN_FOR).then_some(code)
     }
 
     /// The work's state at `now`, and how long a leader's work has been in that state. `None` if only the
@@ -351,6 +366,12 @@ mod tests {
             status.apply(*event, at(second));
         }
         status
+    }
+
+    #[test]
+    fn crash_of_standby_is_reported_for_two_minutes() {
+        let status = after(&[WorkEvent::StandbyCrashed(3)]);
+        assert_eq!([120, 122].map(|second| status.standby_exit_code(at(second))), [Some(3), None]);
     }
 
     /// The claim holds until second 20, and `soft` is at 15.

@@ -116,10 +116,11 @@ impl Election for LocalElection {
                 if has_failed {
                     metrics_sink.record(MetricEvent::WorkFailed { code });
                 }
-                if has_failed && let Some(term) = term {
-                    handle.report(WorkEvent::Crashed(term, code));
-                } else if let Some(term) = term {
-                    handle.report(WorkEvent::State(term, WorkState::Stopped));
+                match (term, has_failed) {
+                    (Some(term), true) => handle.report(WorkEvent::Crashed(term, code)),
+                    (Some(term), false) => handle.report(WorkEvent::State(term, WorkState::Stopped)),
+                    (None, true) => handle.report(WorkEvent::StandbyCrashed(code)),
+                    (None, false) => {}
                 }
                 if code == 0 {
                     handle.report(WorkEvent::Tried);

@@ -61,6 +61,51 @@ fn status_and_page_name_the_shard_that_still_fails() {
     }
 }
 
+/// Starts a leader under `--promote`, and a standby whose command keeps crashing.
+pub fn leader_and_crashing_standby(voters: &Voters, election: &str) -> [Agent; 2] {
+    let start = |identity, line| {
+        let options = ["--promote=true", "--demote=true"];
+        Launch::exec(identity, voters.urls(), TTL, &options, &["sh", "-c", line]).election(election).start()
+    };
+    let leader = start("one", "exec sleep 600");
+    eventually("it leads", || {
+        ["one leads", "Every election has a leader"].iter().any(|text| headline(&leader) == *text)
+    });
+    [leader, start("two", "exit 3")]
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn status_and_page_name_the_standby_whose_command_crashes() {
+    let problem = "standby's command has failed in the last two minutes, on two (exit code 3)";
+    for election in ["orders", "shard-{0..1}"] {
+        let voters = Voters::warmed_up(3, TTL);
+        for candidate in &leader_and_crashing_standby(&voters, election) {
+            eventually("the page says so", || {
+                candidate.status()["overview"]["problem"] == format!("A {problem}.")
+            });
+            let table = command(&voters, &["status", "--election", election]);
+            assert!(table.contains(&format!(" a {problem}\n")), "{table}");
+        }
+    }
+}
+
+/// Each run is long enough to count as a repair after a single failure.
+pub fn leader_that_crashes_slowly(voters: &Voters) -> Agent {
+    Launch::exec("one", voters.urls(), TTL, &[], &["sh", "-c", "sleep 7; exit 3"]).start()
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn headline_reports_a_slow_crash_loop_during_each_run() {
+    let voters = Voters::warmed_up(3, TTL);
+    let leader = leader_that_crashes_slowly(&voters);
+    eventually("it has crashed twice", || leader.status()["failures"]["count"].as_u64() >= Some(2));
+    let overview = json!({"headline": "Work fails\none leads", "isFault": true});
+    eventually("the work runs again", || leader.status()["overview"] == overview);
+    throughout(Duration::from_secs(8), || assert_eq!(leader.status()["overview"]["isFault"], true));
+}
+
 #[test]
 #[ignore = "tier 2"]
 fn status_reads_the_history_of_a_set_in_few_requests() {
@@ -133,6 +178,24 @@ fn free_and_paused_slots_are_no_outage() {
         slots.len() == 2 && slots.iter().all(|one| one["pause"].is_object() && one["condition"] == "paused"),
         "{all}"
     );
+}
+
+#[test]
+#[ignore = "tier 2"]
+fn status_counts_all_slots_and_knows_their_holders() {
+    let voters = Voters::warmed_up(3, TTL);
+    let first = slot_holder(&voters, "first", 0);
+    let never_ready = ["--limit=3", r#"--readiness-probe={"exec": {"command": ["false"]}}"#];
+    let _second = Launch::exec("second", voters.urls(), TTL, &never_ready, &["sleep", "600"]).start();
+    eventually("status counts three slots", || {
+        command(&voters, &["status", "orders"]).contains("Work not ready: 1 of 3\n")
+    });
+    eventually("the free slot's status has the holders of the others", || {
+        let slot = body(&first.send_request("/status?election=orders&slot=2").1);
+        let held =
+            slot["candidates"].as_array().unwrap().iter().map(|one| json!([one["identity"], one["slot"]]));
+        held.collect::<Value>() == json!([["first", 0], ["second", 1]])
+    });
 }
 
 /// The standby reads the leader's status only every 10 s, unless it has a reason.

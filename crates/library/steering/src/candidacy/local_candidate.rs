@@ -190,6 +190,13 @@ impl LocalCandidate {
         self.candidate.backoffs = (!listed.is_empty()).then_some(listed);
     }
 
+    /// Updates the exit code of a command that has failed on a standby. A change needs no write of its own,
+    /// because the backoff after the failure causes one.
+    pub(crate) fn refresh_standby_exit_code(&mut self, entries: &SteeringEntries, now: Moment) {
+        self.candidate.standby_exit_code =
+            entries.iter().find_map(|entry| entry.handle.view().work.standby_exit_code(now));
+    }
+
     /// The obstacle that applies to all elections: a quorum of voters is unreachable or too slow.
     fn global_obstacle(&mut self, handle: &SteeringHandle, is_past_startup: bool) -> Option<Obstacle> {
         let Some(round_trip) = handle.view().quorum_round_trip() else {

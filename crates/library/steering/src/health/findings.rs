@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_runtime::describe_exit_code;
 use serde::Serialize;
 
-use super::{Condition, Doubt, Health, WorkProblem, sentence};
+use super::{Condition, Doubt, Health, RecentFailures, WorkProblem, sentence};
 
 /// How many elections a line names, and how many different reasons a finding gives.
 const MAX_NAMED: usize = 3;
@@ -52,7 +53,16 @@ pub enum FindingKind {
 }
 
 impl FindingKind {
-    fn label(self) -> &'static str {
+    /// The kind of finding that these failures are.
+    pub(crate) fn of_failures(failures: &RecentFailures) -> Self {
+        match (failures.is_ongoing, failures.are_clean_exits()) {
+            (false, _) => Self::Interrupted,
+            (true, false) => Self::Fails,
+            (true, true) => Self::KeepsExiting,
+        }
+    }
+
+    pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Vacant => "Without a leader",
             Self::Unknown => "Leader unknown",
@@ -108,6 +118,17 @@ pub fn findings<'a>(elections: impl Iterator<Item = (&'a str, &'a Health)>) -> V
     by_kind.into_iter().map(finding).collect()
 }
 
+/// Names the candidates whose command has failed while they stood by, without a final full stop. Each candidate
+/// comes with its identity and its [`standby_exit_code`](crate::CandidateStatus::standby_exit_code).
+pub fn standby_failures<'a>(candidates: impl Iterator<Item = (&'a str, Option<u8>)>) -> Option<String> {
+    let failed: BTreeSet<_> = candidates
+        .filter_map(|(identity, code)| Some(format!("{identity} ({})", describe_exit_code(code?))))
+        .collect();
+    let names = list(failed.iter().map(String::as_str).collect());
+    (!failed.is_empty())
+        .then(|| format!("a standby's command has failed in the last two minutes, on {names}"))
+}
+
 /// The kinds of findings that apply to an election, each with a sentence if there is more to say.
 fn kinds_and_reasons(health: &Health) -> impl Iterator<Item = (FindingKind, Option<String>)> {
     let condition = match health.condition {
@@ -124,14 +145,8 @@ fn kinds_and_reasons(health: &Health) -> impl Iterator<Item = (FindingKind, Opti
         WorkProblem::NotReady(state) => (FindingKind::NotReady, format!("Its state is {}.", state.word())),
         WorkProblem::DoesNotStop(stop) => (FindingKind::DoesNotStop, stop.fact() + "."),
     });
-    let failures = health.failures.as_ref().map(|failures| {
-        let kind = match (failures.is_ongoing, failures.are_clean_exits()) {
-            (false, _) => FindingKind::Interrupted,
-            (true, false) => FindingKind::Fails,
-            (true, true) => FindingKind::KeepsExiting,
-        };
-        (kind, sentence(&failures.reason))
-    });
+    let failures = health.failures.as_deref();
+    let failures = failures.map(|failures| (FindingKind::of_failures(failures), sentence(&failures.reason)));
     let explained = [doubt, work, failures].into_iter().flatten();
     plain.map(|kind| (kind, None)).chain(explained.map(|(kind, reason)| (kind, Some(reason))))
 }

@@ -20,6 +20,9 @@ pub struct CandidateReport {
     pub priority: u16,
     /// Why the candidate could not lead now.
     pub unable: Option<String>,
+    /// The exit code, if the candidate's command has recently failed while it stood by.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub standby_exit_code: Option<u8>,
     /// For how long the candidate has not written its status, if that is overdue.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub silent_ms: Option<u64>,
@@ -54,9 +57,18 @@ impl CandidateReport {
 impl From<CandidateStatus> for CandidateReport {
     fn from(candidate: CandidateStatus) -> Self {
         let revision = candidate.revision_status();
-        let CandidateStatus { identity, address, owner, priority, unable, silent_ms, cluster, .. } =
-            candidate;
-        Self { identity, address, owner, priority, unable, silent_ms, revision, cluster }
+        let CandidateStatus {
+            identity,
+            address,
+            owner,
+            priority,
+            unable,
+            standby_exit_code,
+            silent_ms,
+            cluster,
+            ..
+        } = candidate;
+        Self { identity, address, owner, priority, unable, standby_exit_code, silent_ms, revision, cluster }
     }
 }
 

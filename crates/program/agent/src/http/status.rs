@@ -1,12 +1,15 @@
 //! `/status`: the state of an election or a set, as JSON.
 
+use std::sync::Arc;
+
 use axum::Json;
 use axum::extract::{RawQuery, State};
 use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse, Response};
 use quorate_host::clock;
+use quorate_proto::Moment;
 use quorate_runtime::{Pause, rfc3339};
-use quorate_steering::{CandidateStatus, ElectionStatus, RevisionStatus, SetStatus};
+use quorate_steering::{CandidateStatus, ElectionEntry, ElectionStatus, RevisionStatus, SetStatus};
 use serde::Serialize;
 
 use super::Endpoints;
@@ -57,6 +60,11 @@ struct Candidate {
     priority: u16,
     unable: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    standby_exit_code: Option<u8>,
+    /// The slot of `--limit` that the candidate holds. Only in the status of one slot.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    slot: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     revision: Option<RevisionStatus>,
 }
 
@@ -69,8 +77,29 @@ pub(super) async fn status(
 
     let describe = |candidate: CandidateStatus| {
         let revision = candidate.revision_status();
-        let CandidateStatus { id, is_own, silent_ms, identity, address, priority, unable, .. } = candidate;
-        Candidate { id, is_own, silent_ms, identity, address, priority, unable, revision }
+        let CandidateStatus {
+            id,
+            is_own,
+            silent_ms,
+            identity,
+            address,
+            priority,
+            unable,
+            standby_exit_code,
+            ..
+        } = candidate;
+        Candidate {
+            id,
+            is_own,
+            silent_ms,
+            identity,
+            address,
+            priority,
+            unable,
+            standby_exit_code,
+            slot: None,
+            revision,
+        }
     };
     let listed = |all: Vec<CandidateStatus>| {
         let mut candidates: Vec<_> = all.into_iter().map(describe).collect();
@@ -87,7 +116,12 @@ pub(super) async fn status(
     } else {
         let slots = endpoints.requested_slots(query)?;
         let entry = &slots[held_slot(&slots)];
-        let candidates = listed(entry.candidates(now.at));
+        let all = entry.candidates(now.at);
+        let holders = slot_holders(&endpoints.directory.slots(entry.name()), &all, now.at);
+        let mut candidates = listed(all);
+        for one in &mut candidates {
+            one.slot = holders.iter().position(|id| id.as_ref() == Some(&one.id));
+        }
         let view = entry.handle.view();
         let election = ElectionWithTimeline {
             status: ElectionStatus::new(&endpoints.directory, entry, &view, now),
@@ -99,4 +133,17 @@ pub(super) async fn status(
     };
 
     Ok(([(CACHE_CONTROL, "no-store")], document).into_response())
+}
+
+/// The ID of the candidate that holds each slot. Empty without `--limit`.
+fn slot_holders(
+    slots: &[Arc<ElectionEntry>],
+    candidates: &[CandidateStatus],
+    now: Moment,
+) -> Vec<Option<String>> {
+    let holder = |slot: &Arc<ElectionEntry>| {
+        let leader = slot.handle.view().leader(now)?;
+        Some(CandidateStatus::for_leader(candidates.iter(), slot.name(), &leader)?.id.clone())
+    };
+    if slots.len() > 1 { slots.iter().map(holder).collect() } else { Vec::new() }
 }

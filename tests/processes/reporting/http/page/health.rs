@@ -8,7 +8,9 @@ use serde_json::json;
 
 use super::{assert_fits_all_viewports, open};
 use crate::reporting::http::TTL;
-use crate::reporting::http::health::{set_after_wide_failure, slot_holder};
+use crate::reporting::http::health::{
+    leader_and_crashing_standby, leader_that_crashes_slowly, set_after_wide_failure, slot_holder,
+};
 
 #[test]
 #[ignore = "tier 3: needs Chromium"]
@@ -22,6 +24,28 @@ fn page_puts_the_shard_that_still_fails_first() {
     assert_eq!(page.evaluate("document.querySelector('#elections tbody a').text"), "shard-7");
     page.wait_for_text("its work failed recently in shard-7\t");
     assert_fits_all_viewports(page, "wide-failure");
+}
+
+#[test]
+#[ignore = "tier 3: needs Chromium"]
+fn page_shows_the_crash_loop_of_a_standby() {
+    let voters = Voters::warmed_up(3, TTL);
+    let [leader, _standby] = &leader_and_crashing_standby(&voters, "orders");
+    let page = &mut open(leader);
+    page.wait_for_text("A standby's command has failed in the last two minutes, on two (exit code 3).");
+    page.wait_for_text("its command failed recently as a standby (exit code 3)");
+    assert_fits_all_viewports(page, "standby-crash");
+}
+
+#[test]
+#[ignore = "tier 3: needs Chromium"]
+fn tab_reports_a_slow_crash_loop() {
+    let voters = Voters::warmed_up(3, TTL);
+    let leader = leader_that_crashes_slowly(&voters);
+    let page = &mut open(&leader);
+    page.wait_for_text("times in five minutes");
+    eventually("the tab says so", || page.evaluate("document.title") == "Work fails. one leads: orders");
+    assert_fits_all_viewports(page, "slow-crash-loop");
 }
 
 #[test]
@@ -42,6 +66,11 @@ fn each_slot_links_to_its_own_page() {
         page.send_command("Page.navigate", &json!({"url": links[slot]}));
         page.wait_for_text(headline);
     }
+    for text in ["seen from second (holds slot 1)", "first\tholds slot 0", "second (this one)\tholds slot 1"]
+    {
+        page.wait_for_text(text);
+    }
+    assert_fits_all_viewports(page, "free-slot");
     assert!(page.page_errors.is_empty(), "{:?}", page.page_errors);
 }
 

@@ -96,6 +96,8 @@ const leaderAmong = (candidates, { leader, leaderId, role }) => {
   return there.find((one) => !one.silentMs) ?? there[0];
 };
 
+const heldSlot = (candidate) => (candidate?.slot === undefined ? '' : `holds slot ${candidate.slot}`);
+
 // `describe` says what a candidate does as the leader of these elections. If `isUnsure`, any other candidate may lead.
 const showCandidates = ({ candidates = [], elections: set }, elections, describe, isUnsure) => {
   const leaders = elections.map((election) => leaderAmong(candidates, election));
@@ -106,8 +108,8 @@ const showCandidates = ({ candidates = [], elections: set }, elections, describe
   const sorted = candidates.filter((one) => !isReplaced(one)).sort((a, b) => order.compare(a.identity, b.identity));
   fill('candidates', sorted.map((one) => {
     const led = elections.filter((_, index) => leaders[index] === one);
-    const role = led.length ? describe(led) : '';
-    const silence = !role && !one.isOwn && one.silentMs && `silent; its last status is at least ${seconds(one.silentMs)} old`;
+    const role = led.length ? describe(led) : heldSlot(one);
+    const silence = !led.length && !one.isOwn && one.silentMs && `silent; its last status is at least ${seconds(one.silentMs)} old`;
     const obstacle = role ? `${role}${led.some(({ doubt }) => doubt) ? ';' : ', but'} ${one.unable}` : `cannot lead: ${one.unable}`;
     const revision = one.revision && describeRevision(one.revision);
     const otherwise = isUnsure && !one.isOwn ? 'unknown' : 'standby';
@@ -116,8 +118,9 @@ const showCandidates = ({ candidates = [], elections: set }, elections, describe
     const ongoing = recent.filter(({ failures }) => failures.isOngoing);
     const failed = ongoing.length ? ongoing : recent;
     const failure = failed.length && `its work ${failedOrExited(failed[0].failures)} recently${set ? ` in ${namesOf(failed)}` : ''}`;
-    const text = [silence || (one.unable ? obstacle : role || otherwise), failure, revision].filter(Boolean).join('; ');
-    const isBad = silence || ongoing.length || one.unable || one.revision?.standing === 'failed' || !led.every(isHealthy);
+    const crash = one.standbyExitCode && `its command failed recently as a standby (exit code ${one.standbyExitCode})`;
+    const text = [silence || (one.unable ? obstacle : role || otherwise), failure, crash, revision].filter(Boolean).join('; ');
+    const isBad = silence || crash || ongoing.length || one.unable || one.revision?.standing === 'failed' || !led.every(isHealthy);
     const usual = role ? 'good' : '';
     return [
       [one.isOwn ? `${one.identity} (this one)` : one.identity, 'name'],
@@ -160,7 +163,8 @@ const detail = ({ event, reason, term, leader }) => {
 const showOne = (status) => {
   const { leader, leaderUnknown, overview, voter: voters } = status;
   headline(overview.headline, status.election, overview.isFault);
-  put(find('candidate'), `seen from ${status.identity}${status.outdated ? '' : ` (${status.role})`}`);
+  const role = status.role !== 'leader' && heldSlot(status.candidates?.find((one) => one.isOwn)) || status.role;
+  put(find('candidate'), `seen from ${status.identity}${status.outdated ? '' : ` (${role})`}`);
   put(find('problem'), overview.problem ?? '');
   put(find('failures'), describeFailures(status));
   put(find('pause'), describePause(status));
