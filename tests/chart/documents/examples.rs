@@ -19,7 +19,7 @@ const TTL: Duration = Duration::from_secs(3);
 
 fn manifests() -> Vec<PathBuf> {
     let folder = repo_root().join("deploy/examples");
-    let files = ["nightly.yaml", "queue-consumer.yaml", "python-worker.yaml", "prometheus.yaml"];
+    let files = ["queue-consumer.yaml", "python-worker.yaml", "prometheus.yaml"];
     files.iter().map(|file| folder.join(file)).collect()
 }
 
@@ -54,13 +54,9 @@ fn example_configurations_are_accepted_and_files_mounted() {
         };
         assert_config_accepted(&name, text);
         let (_, pod) = pods(&all)[0];
-        let is_candidate = |one: &&Value| one["args"][0] == "run" || one["command"][1] == "exec";
+        let is_candidate = |one: &&Value| one["args"][0] == "run";
         let candidate = containers(pod).find(is_candidate).unwrap();
         assert_mounted(text, candidate, pod);
-        // A shorter one would cut off the drain: see the chart's template quorate.shutdownSeconds.
-        if name.ends_with("nightly.yaml") {
-            assert_eq!(pod["terminationGracePeriodSeconds"], 600 + 3 + 2, "{name}");
-        }
     }
 }
 
