@@ -10,10 +10,13 @@ the voters: their configuration, variables, credentials and nodes. Takes the roo
 {{- if or .secret .configMap .projected .csi }}{{ $_ := set $credentialVolumes .name . }}{{ end }}
 {{- end }}
 {{- $variables := include "quorate.candidateVariables" . | fromYaml }}
-{{- /* This Pod lacks the containers that a variable may name. */}}
+{{- /* This Pod lacks the containers that a variable may name, and those that write the file of a `fileKeyRef`. */}}
+{{- $env := list }}
 {{- range $variables.env }}
 {{- with (.valueFrom).resourceFieldRef }}{{ $_ := unset . "containerName" }}{{ end }}
-{{- end -}}
+{{- if not (.valueFrom).fileKeyRef }}{{ $env = append $env . }}{{ end }}
+{{- end }}
+{{- $_ := set $variables "env" $env -}}
 metadata:
   # Network policies and service meshes know all such Pods by this component.
   labels: {{- include "quorate.labelsWith" (list . (merge (dict "app.kubernetes.io/component" "check") (default dict $check.podLabels))) | nindent 4 }}

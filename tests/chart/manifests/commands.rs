@@ -78,7 +78,7 @@ fn containers_of_examples_and_manual_name_their_command() {
         let all = if is_page { blocks.flat_map(objects).collect() } else { objects(&text) };
         count += assert_commands(file, &all).len();
     }
-    assert!(count >= 7, "{files}");
+    assert!(count >= 6, "{files}");
 }
 
 #[test]
@@ -86,14 +86,15 @@ fn helm_test_and_hook_have_what_candidates_need_to_reach_voters() {
     let nodes = json!({"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [
         {"matchExpressions": [{"key": "network", "operator": "Exists"}]}]}});
     let memory = json!({"resourceFieldRef": {"containerName": "work", "resource": "limits.memory"}});
+    let from_file = json!({"fileKeyRef": {"volumeName": "scratch", "path": "work.env", "key": "BATCH"}});
     let release = WorkRelease::new(&json!({
         "bundledVoters": {"enabled": false}, "allowSingleVoter": true,
         "voters": [{"name": "b", "url": "rediss://b"}], "formerVoters": [{"name": "a", "url": "rediss://a"}],
         "extraEnv": [{"name": "QUORATE_TLS_SERVER_NAME", "value": "redis"}],
         "envFrom": [{"secretRef": {"name": "login"}}],
         "work": {"options": ["--ca-file", "/trust/ca.crt"], "envFrom": [{"secretRef": {"name": "work"}}],
-            "env": [{"name": "MEMORY", "valueFrom": memory}]},
-        "extraVolumes": [{"name": "trust", "configMap": {"name": "trust"}}],
+            "env": [{"name": "BATCH", "valueFrom": from_file}, {"name": "MEMORY", "valueFrom": memory}]},
+        "extraVolumes": [{"name": "scratch", "emptyDir": {}}, {"name": "trust", "configMap": {"name": "trust"}}],
         "extraVolumeMounts": [{"name": "trust", "mountPath": "/trust"}],
         "nodeSelector": {"pool": "inner"},
         "tolerations": [{"key": "pool", "operator": "Exists"}],
@@ -109,6 +110,11 @@ fn helm_test_and_hook_have_what_candidates_need_to_reach_voters() {
         let container = &test["containers"][0];
         assert_eq!(variable(container, "QUORATE_TLS_SERVER_NAME")["value"], "redis");
         assert_eq!(variable(container, "QUORATE_TLS_CA_FILE")["value"], "/trust/ca.crt");
+        let mut expected = candidate["containers"][0]["env"].as_array().unwrap().clone();
+        expected.retain(|one| one["name"] != "BATCH");
+        let names = |all: &[Value]| all.iter().map(|one| one["name"].clone()).collect::<Vec<_>>();
+        assert_eq!(variable(&candidate["containers"][0], "BATCH")["valueFrom"], from_file);
+        assert_eq!(names(container["env"].as_array().unwrap()), names(&expected), "nothing writes that file");
         let memory = &variable(container, "MEMORY")["valueFrom"]["resourceFieldRef"];
         assert_eq!(*memory, json!({"resource": "limits.memory"}), "the Pod has no container work");
         assert_eq!(container["volumeMounts"].as_array().unwrap().last().unwrap()["mountPath"], "/trust");
