@@ -241,6 +241,12 @@ injector:
   ## @param injector.affinity Affinity of the injector Pods. They prefer different nodes even without it
   affinity: {}
 
+## @section Workload policy
+
+workloadPolicy:
+  ## @param workloadPolicy.enabled Refuse an update that adds or removes the candidate of a running workload, or changes its election or key prefix: `true`, `false` or `auto`. `auto` does so if `injector.enabled` and `injector.policy.enabled` are set. It needs Kubernetes 1.30 and cluster-wide rights
+  enabled: auto
+
 ## @section Other namespaces
 
 ## @param namespaces [array] Additional namespaces whose injected Pods may use this release: `[billing, shop]`. They have to exist. Each gets the list of voters and their password, so they can disturb each other's elections

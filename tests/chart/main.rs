@@ -64,6 +64,7 @@ mod injection {
     mod injector;
     mod namespaces;
     mod secrets;
+    mod workload_policy;
 }
 
 mod voters {

@@ -6,6 +6,7 @@ mod guards;
 mod images;
 mod installation;
 mod warnings;
+mod workloads;
 
 use std::process::Command;
 

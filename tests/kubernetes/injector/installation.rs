@@ -50,7 +50,7 @@ impl Drop for Replica {
     }
 }
 
-fn repository() -> &'static Path {
+pub fn repository() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
@@ -197,7 +197,8 @@ impl Drop for Installation {
         let kinds =
             "validatingadmissionpolicybindings,validatingadmissionpolicies,clusterrolebindings,clusterroles";
         let name = self.cluster_name();
-        let _ = self.kubectl(&["delete", kinds, &name, &format!("hints.{name}"), "--ignore-not-found"]);
+        let [hints, workloads] = ["hints", "workloads"].map(|policy| format!("{policy}.{name}"));
+        let _ = self.kubectl(&["delete", kinds, &name, &hints, &workloads, "--ignore-not-found"]);
     }
 }
 

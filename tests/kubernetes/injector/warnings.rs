@@ -26,7 +26,7 @@ fn warnings(installation: &Installation, verb: &str, object: &Value) -> String {
 
 #[test]
 fn kubectl_warns_of_single_replica_and_shared_or_changed_election() {
-    let installation = Installation::new("elections", &[]);
+    let installation = Installation::new("elections", &["--set=workloadPolicy.enabled=false"]);
     let _replica = installation.start(&[]);
     let plain = workload("Deployment", "a");
     let named = |name: &str| with_annotations(plain.clone(), json!({"quorate.dev/election": name}));

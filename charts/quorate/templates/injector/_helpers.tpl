@@ -54,6 +54,12 @@ matchExpressions:
   {{- if and (include "quorate.hasInjector" .) (ne (toString (.Values.injector.policy).enabled) "false") (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}true{{ end -}}
 {{- end -}}
 
+{{/* Not empty if the release has the policy that refuses updates of workloads. The values of an earlier version lack the key. */}}
+{{- define "quorate.hasWorkloadPolicy" -}}
+  {{- $enabled := toString (.Values.workloadPolicy).enabled -}}
+  {{- if eq $enabled "true" }}true{{ else if ne $enabled "false" }}{{ include "quorate.hasAdmissionPolicies" . }}{{ end -}}
+{{- end -}}
+
 {{/* The flags with which `quorate inject` and the injector use this release. Returns a JSON list. */}}
 {{- define "quorate.injectFlags" -}}
   {{- $fullname := include "quorate.fullname" . -}}

@@ -41,48 +41,12 @@ spec:
         dyn(variables.spec.updateStrategy.?rollingUpdate.?maxUnavailable.orValue('100%')) != '100%' :
         request.kind.kind == 'StatefulSet' &&
         (variables.spec.podManagementPolicy != 'Parallel' || variables.spec.updateStrategy.type != 'OnDelete')
-    # The pod template, and in an update also the former one.
-    - name: templates
-      expression: >-
-        (oldObject == null ? [dyn(object)] : [dyn(object), dyn(oldObject)]).map(one,
-        (request.kind.kind == 'CronJob' ? one.spec.jobTemplate.spec : one.spec).template)
-    - name: metadata
-      expression: variables.templates.map(one, one.?metadata.orValue({}))
-    # For each of those the election that the filter has written, or that the injector will give. Empty if there is none.
-    - name: elections
-      expression: >-
-        variables.metadata.map(one, [one.?labels.orValue({}), one.?annotations.orValue({})]).map(marks,
-        'quorate.dev/injected' in marks[1] ?
-        string(marks[1]['quorate.dev/injected']).find('"election":"[^"]*').replace('"election":"', '') :
-        marks[0][?'quorate.dev/inject'].orValue('') != 'enabled' ||
-        string(marks[1][?'quorate.dev/agent'].orValue('')).trim().lowerAscii() == 'true' ||
-        string(marks[1][?'quorate.dev/mode'].orValue('')).trim() == 'agent' ? '' :
-        string(marks[1][?'quorate.dev/election'].orValue('')).trim() != '' ? string(marks[1]['quorate.dev/election']).trim() :
-        '$(POD_NAMESPACE)/' + request.kind.kind.lowerAscii() + '/' + request.name
-        ).map(name, name.replace('$(POD_NAMESPACE)', request.namespace))
-    # The same for the key prefix: that of the options, or else of the work's variable, which no sidecar reads. Empty without either.
-    - name: keyPrefixes
-      expression: >-
-        variables.templates.map(one, [one.?metadata.?annotations.orValue({})].map(marks,
-        [('quorate.dev/injected' in marks ?
-        string(marks['quorate.dev/injected']).find('with the key prefix [^"]*') :
-        string(marks[?'quorate.dev/options'].orValue('')).replace('"', '').replace("'", '').find(r'--key-prefix[=\s,]+[^\s,\]]+')
-        ).find(r'[^=\s,]+$')] +
-        one.spec.containers.filter(c, string(marks[?'quorate.dev/mode'].orValue('')).trim() != 'sidecar').map(c,
-        c.?env.orValue([]).filter(v, v.name == 'QUORATE_KEY_PREFIX').map(v, string(v.?value.orValue('?'))).join(','))
-        )[0]).map(found, (found.filter(prefix, prefix != '') + [''])[0])
+    {{- include "quorate.updateVariables" . | nindent 4 }}
     # The filter has its own warnings.
     - name: needsAdvice
       expression: >-
         variables.elections[0] != '' && !('quorate.dev/injected' in variables.annotations) &&
         string(variables.annotations[?'quorate.dev/shared-election'].orValue('')).trim().lowerAscii() != 'true'
-    # A Deployment scales its old pods first, whatever its strategy.
-    - name: keepsOldPods
-      expression: >-
-        oldObject != null &&
-        (variables.spec.?strategy.?type.orValue('') != 'Recreate' || variables.spec.replicas > dyn(oldObject).spec.replicas) &&
-        [dyn(oldObject).?status.orValue({})].exists(status, status.?replicas.orValue(0) > 0 ||
-        status.?currentNumberScheduled.orValue(0) > 0 || request.kind.kind == 'CronJob' && has(status.active))
   validations:
     # `warn_of_shared_election` in crates/program/inject/src/candidate.rs has the same rule.
     - expression: >-
@@ -93,8 +57,10 @@ spec:
         'meant, add the annotation quorate.dev/shared-election: "true". Otherwise name it $(POD_NAMESPACE)/' + variables.elections[0] +
         ', after you have stopped any pods that run'
     - expression: >-
-        !variables.keepsOldPods || variables.elections[0] == '' ||
-        variables.elections[0] == variables.elections[1] && variables.keyPrefixes[0] == variables.keyPrefixes[1]
+        {{- if include "quorate.hasWorkloadPolicy" . }}
+        variables.isUnderWorkloadPolicy ||
+        {{- end }}
+        !variables.keepsOldPods || variables.elections[0] == '' || variables.keepsElection
       messageExpression: >-
         'the pods that run ' + (variables.elections[1] == '' ? 'have no candidate' :
         variables.elections[0] == variables.elections[1] ? 'have another key prefix' : 'are in the election ' + variables.elections[1]) +
@@ -108,7 +74,7 @@ spec:
         all pods of this workload will work at once: quorate.dev/inject: enabled has to be among the labels of its pod template
     - expression: >-
         size(variables.misplacedAnnotations) == 0 || 'quorate.dev/injected' in variables.annotations ||
-        variables.metadata[0].?labels[?'quorate.dev/inject'].orValue('') != 'enabled'
+        variables.templates[0].labels[?'quorate.dev/inject'].orValue('') != 'enabled'
       messageExpression: >-
         'the injector ignores ' + variables.misplacedAnnotations.join(', ') + ' there, because it reads only the annotations ' +
         'of the pod template. Move each to the template. If that changes the election, first scale the workload to 0'

@@ -1,11 +1,7 @@
 {{- if include "quorate.hasAdmissionPolicies" . }}
 {{- $name := include "quorate.injectorClusterScopedName" . }}
 {{- $keepAfterUninstall := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false,Delete=false" | toYaml -}}
-{{- /* The command of `quorate` that the container `c` runs, such as `exec`. */ -}}
-{{- $command := `(size(c.?command.orValue([])) > 0 ?
-(c.command[0].matches('(^|/)quorate$') ? (c.command + c.?args.orValue([]) + [''])[1] : '') :
-(c.name == 'quorate' || c.?volumeMounts.orValue([]).exists(mount, mount.mountPath == '/etc/quorate')) &&
-size(c.?args.orValue([])) > 0 && c.args[0] != 'exec' ? c.args[0] : '')` -}}
+{{- $command := include "quorate.commandExpression" . -}}
 # Refuses a labelled Pod that no injector has seen: in a namespace that is not listed, or after an uninstall, which keeps it.
 # `has_candidate` in crates/program/inject/src/guard.rs has the same rule.
 apiVersion: admissionregistration.k8s.io/v1
