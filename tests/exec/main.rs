@@ -51,6 +51,7 @@ mod health {
     mod probes_http2;
     mod readiness;
     mod sidecar_probes;
+    mod trial_liveness;
     pub mod trials;
     mod work_state;
 }

@@ -249,6 +249,7 @@ fn work_policy(
         revision,
         has_readiness: work.lifecycle.has_readiness(),
         has_health_check: health.is_some(),
+        is_proven_by_liveness: work.lifecycle.is_proven_by_liveness(),
         trial_timeout: match rollout.trial_timeout {
             Some(time) => TrialTimeout::Explicit(time.max(min_timeout)),
             None if work.lifecycle.startup.is_some() => TrialTimeout::Probed(allowance),

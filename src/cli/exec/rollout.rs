@@ -19,7 +19,8 @@ pub(super) struct RolloutFlags {
     /// The workload that this pod belongs to; the same for all revisions
     #[arg(long, value_name = "NAMESPACE/KIND/NAME")]
     pub(super) workload: Option<String>,
-    /// How long work must be ready to prove its revision
+    /// How long work must be ready to prove its revision. Without a readiness probe, its liveness probe must
+    /// also pass once, for which a trial waits up to 2m
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = parse_duration)]
     pub(super) min_ready: Duration,
     /// How many trials a new revision gets, from 1 to 3. Each stops the old work, which has to start again if

@@ -39,6 +39,7 @@ const MAX_UNREADY_DOUBLINGS: u32 = 4;
 
 /// The rules for moving work to another candidate because it is unready or on trial.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct WorkPolicy {
     /// The revision of this candidate; `None`: there are no trials.
     pub revision: Option<Revision>,
@@ -46,6 +47,8 @@ pub struct WorkPolicy {
     pub has_readiness: bool,
     /// Whether the work has to pass a health check before it is ready.
     pub has_health_check: bool,
+    /// Whether the work has to pass its liveness probe to prove a revision, because it has no readiness probe.
+    pub is_proven_by_liveness: bool,
     /// How long work on trial may take to get ready, while a proven candidate can take over.
     pub trial_timeout: TrialTimeout,
     /// How long work may stay unready, while a proven candidate can take over. `None`: for ever.

@@ -14,5 +14,5 @@ mod watchdog;
 pub use claim::{Claim, Margins, StopDecision};
 pub use failure::{FailureCause, FailureDetail, describe_exit_code};
 pub use state::{CutOff, JobEnd, RunResult, WorkEnd, WorkState};
-pub use status::{CooldownCause, WorkEvent, WorkResults, WorkStatus};
+pub use status::{CooldownCause, MAX_LIVENESS_WAIT, WorkEvent, WorkResults, WorkStatus};
 pub use watchdog::Watchdog;

@@ -11,6 +11,9 @@ use crate::{Claim, CutOff, FailureCause, JobEnd, RunResult, WorkState};
 
 /// For how long a standby's crash is reported. That is twice the longest backoff, so a crash loop shows without gaps.
 const STANDBY_CRASH_SHOWN_FOR: Duration = Duration::from_mins(2);
+/// How long a trial waits at most for [`WorkEvent::LivenessPassed`]. Good work may fail its liveness probe for
+/// as long as that probe's initial delay, which can be longer than the timeout of a deployment.
+pub const MAX_LIVENESS_WAIT: Duration = Duration::from_mins(2);
 
 /// What has happened to the work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,6 +37,8 @@ pub enum WorkEvent {
     Returned,
     /// The work of this term has a new state. [`WorkState::Failed`] is final for the term.
     State(Term, WorkState),
+    /// The work of this term has passed its liveness probe.
+    LivenessPassed(Term),
     /// The work of this term has failed. The first cause of a term counts.
     Failed(Term, FailureCause),
     /// The command of this term has ended by itself with this error code. Its lease may be kept after that.
@@ -79,6 +84,8 @@ struct Command {
     crashed_term: Option<Term>,
     /// When the command last crashed on a standby, and its exit code.
     standby_crash: Option<(Moment, u8)>,
+    /// The latest term in which the work has passed its liveness probe.
+    live_term: Option<Term>,
     job: Option<(Term, JobEnd)>,
     results: WorkResults,
 }
@@ -135,6 +142,7 @@ impl WorkStatus {
                 return command.fail(term, FailureCause::Other, now);
             }
             (WorkEvent::State(term, state), Some(command)) => return command.enter(term, state, now),
+            (WorkEvent::LivenessPassed(term), Some(command)) => command.live_term = Some(term),
             (WorkEvent::Failed(term, cause), Some(command)) => return command.fail(term, cause, now),
             (WorkEvent::Crashed(term, code), Some(command)) => {
                 command.crashed_term = Some(term);
@@ -247,6 +255,12 @@ impl WorkStatus {
     #[must_use]
     pub fn ready_at(&self, term: Term) -> Option<Moment> {
         self.work_in_term(term)?.ready_at
+    }
+
+    /// Whether the work of this term has passed its liveness probe.
+    #[must_use]
+    pub fn has_passed_liveness(&self, term: Term) -> bool {
+        self.command.is_some_and(|command| command.live_term == Some(term))
     }
 
     /// How the command of this term has ended, unless a later term has begun.

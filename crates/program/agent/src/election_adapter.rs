@@ -14,7 +14,7 @@ use quorate_runtime::{
     CandidateControl, Cause, Claim, CooldownCause, ElectionHandle, FailureCause, MetricEvent, MetricsSink,
     Resigner, StopDecision, WorkEnd, WorkEvent, WorkHandle, WorkState,
 };
-use quorate_steering::{Directory, Node};
+use quorate_steering::{Directory, Node, RevisionStanding, RevisionStatus};
 use quorate_supervisor::command::runner::{Acquire, CommandPlan, NotElectedReason, Report};
 use quorate_supervisor::command::worker_health::WorkerElections;
 use quorate_supervisor::command::{Election, Leadership, LeaseName};
@@ -35,6 +35,7 @@ pub struct LocalElection {
     pub(crate) metrics_sink: Arc<dyn MetricsSink>,
     pub(crate) is_in_pod: bool,
     pub(crate) starter: Starter,
+    pub(crate) revision: watch::Receiver<Option<RevisionStatus>>,
 }
 
 /// The term and lease deadlines of a [`LocalElection`], as the supervisor's [`Leadership`].
@@ -89,8 +90,17 @@ impl Election for LocalElection {
     /// Passes the supervisor's report about the command on to the election's status, readiness, metrics and
     /// history.
     fn report(&self, report: Report) {
-        let Self { handle, resigner, control, metrics_sink, node: _, runtime: _, is_in_pod, starter: _ } =
-            self;
+        let Self {
+            handle,
+            resigner,
+            control,
+            metrics_sink,
+            node: _,
+            runtime: _,
+            is_in_pod,
+            starter: _,
+            revision: _,
+        } = self;
         match report {
             Report::Preparing(is_preparing) => {
                 handle.report(WorkEvent::Preparing(is_preparing));
@@ -109,6 +119,7 @@ impl Election for LocalElection {
             }
             Report::StartAllowance(time) => handle.report(WorkEvent::StartAllowance(time)),
             Report::Work(term, state) => handle.report(WorkEvent::State(term, state)),
+            Report::LivenessPassed(term) => handle.report(WorkEvent::LivenessPassed(term)),
             Report::Unhealthy(term, cause) => handle.report(WorkEvent::Failed(term, cause)),
             Report::RanOut(term) => resigner.ran_out(term),
             Report::Ended { term, how, code, has_failed } => {
@@ -139,6 +150,10 @@ impl Election for LocalElection {
             }
             Report::JobEnded(term, end) => handle.report(WorkEvent::JobEnded(term, end)),
         }
+    }
+
+    fn is_on_trial(&self) -> bool {
+        self.revision.borrow().as_ref().is_some_and(|status| status.standing != RevisionStanding::Proven)
     }
 
     fn acquire_failure(

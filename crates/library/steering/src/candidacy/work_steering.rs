@@ -317,6 +317,7 @@ fn own_work(entry: &SteeringEntry, has_switchover: bool, now: Moment) -> Option<
         state,
         state_for: state_for.unwrap_or_default(),
         ready_after: view.work.ready_at(claim.term).map(|at| at.observer_elapsed(claim.since)),
+        has_passed_liveness: view.work.has_passed_liveness(claim.term),
         is_switchover_target: entry.is_switchover_target(now),
         has_switchover,
     })

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_proto::{Moment, Term};
-use quorate_runtime::{CandidateInfo, FailureCause, WorkState};
+use quorate_runtime::{CandidateInfo, FailureCause, MAX_LIVENESS_WAIT, WorkState};
 
 use super::last_pod::{StallDetector, deletion_time};
 use super::own_trial::OwnTrial;
@@ -66,6 +66,7 @@ pub(super) struct Trials {
     ttl: Duration,
     timeouts: Timeouts,
     has_slots: bool,
+    is_proven_by_liveness: bool,
     ledger: Ledger,
     reports: TrialReports,
     own_trial: OwnTrial,
@@ -105,6 +106,7 @@ impl Trials {
             revision,
             ttl: info.ttl,
             has_slots: policy.has_slots,
+            is_proven_by_liveness: policy.is_proven_by_liveness,
             ledger,
             reports,
             own_trial: OwnTrial::Idle,
@@ -313,8 +315,13 @@ impl Trials {
         let mut ready = facts.own_work.iter().filter(|work| work.state == Some(WorkState::Ready));
         // One failing election of a set says nothing about the revision.
         let has_failed = facts.results.has_failed && ready.clone().next().is_none();
-        let has_worked =
-            facts.results.has_completed || ready.any(|work| work.state_for >= self.revision.min_ready);
+        let has_worked = facts.results.has_completed
+            || ready.any(|work| {
+                // Without a readiness probe, work that hangs from its start is ready, too.
+                let awaits_liveness = self.is_proven_by_liveness && !work.has_passed_liveness;
+                work.state_for >= self.revision.min_ready
+                    && (!awaits_liveness || work.state_for >= MAX_LIVENESS_WAIT)
+            });
         // Failed work makes a proven revision unproven only if another proven revision has a candidate.
         // Ignore candidates without a revision: they may be in another cluster, where no trial could take the
         // work back.

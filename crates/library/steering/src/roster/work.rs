@@ -26,6 +26,8 @@ pub(crate) struct OwnWork<'a> {
     pub(crate) state_for: Duration,
     /// How long after the election the work was first ready.
     pub(crate) ready_after: Option<Duration>,
+    /// The work has passed its liveness probe in this term.
+    pub(crate) has_passed_liveness: bool,
     /// A switchover has chosen this candidate, so an operator may be waiting for the work to get ready.
     pub(crate) is_switchover_target: bool,
     /// A switchover of this election is under way.
@@ -126,6 +128,7 @@ mod tests {
             state: Some(state),
             state_for: Duration::ZERO,
             ready_after: None,
+            has_passed_liveness: false,
             is_switchover_target: false,
             has_switchover: false,
         }

@@ -180,6 +180,10 @@ impl Election for Slots {
         self.all[self.won_slot()].report(report);
     }
 
+    fn is_on_trial(&self) -> bool {
+        self.all[self.won_slot()].is_on_trial()
+    }
+
     fn acquire_failure(
         &self,
         acquire: Acquire,

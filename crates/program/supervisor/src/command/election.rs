@@ -45,6 +45,9 @@ pub trait Election: Send + Sync {
     /// Reports an event of the command to the election.
     fn report(&self, report: Report);
 
+    /// Whether work that starts now has to prove this candidate's revision.
+    fn is_on_trial(&self) -> bool;
+
     /// Completes when a standby should stop waiting to be elected, but never while it leads.
     fn acquire_failure(
         &self,

@@ -219,6 +219,7 @@ impl ElectionCommand {
             fence_margin: self.shared.plan.fence_margin,
             open_files_limit: self.shared.open_files_limit,
             has_exclusive_quota: self.shared.has_exclusive_quota(),
+            is_on_trial: self.election.is_on_trial(),
         };
         link.send(&ToChild::Begin(Box::new(settings)));
 

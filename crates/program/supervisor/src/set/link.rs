@@ -54,6 +54,8 @@ pub(super) struct ChildSettings {
     /// Whether `exec` and its commands have a CPU quota to themselves, so that the command gets a low
     /// priority.
     pub(super) has_exclusive_quota: bool,
+    /// Whether the child's work has to prove the revision. Such a child serves one leadership.
+    pub(super) is_on_trial: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -71,6 +71,7 @@ struct ParentElection {
     leadership: Arc<RelayedLeadership>,
     reports: mpsc::UnboundedSender<Report>,
     check_turns: Arc<TurnRelay>,
+    is_on_trial: bool,
 }
 
 impl Election for ParentElection {
@@ -81,6 +82,10 @@ impl Election for ParentElection {
     fn report(&self, report: Report) {
         // The receiver is dropped only when the process exits.
         let _ = self.reports.send(report);
+    }
+
+    fn is_on_trial(&self) -> bool {
+        self.is_on_trial
     }
 
     /// Never completes, because the candidates of a set wait to be elected without a timeout.
@@ -117,7 +122,14 @@ struct ParentRelay {
 
 impl ParentRelay {
     fn start(
-        ChildSettings { mut plan, lease_name, fence_margin, open_files_limit, has_exclusive_quota }: ChildSettings,
+        ChildSettings {
+            mut plan,
+            lease_name,
+            fence_margin,
+            open_files_limit,
+            has_exclusive_quota,
+            is_on_trial,
+        }: ChildSettings,
         link: Link<ToChild, FromChild>,
         deadline_sender: DeadlineSender,
     ) -> io::Result<Self> {
@@ -131,6 +143,7 @@ impl ParentRelay {
             leadership: Arc::clone(&leadership),
             reports: sender,
             check_turns: Arc::clone(&check_turns),
+            is_on_trial,
         });
 
         // Raise the priority of this thread. The runner's thread inherits the priority.

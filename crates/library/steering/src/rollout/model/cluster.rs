@@ -288,6 +288,7 @@ impl ClusterModel {
             revision: Some(revision),
             has_readiness: true,
             has_health_check: false,
+            is_proven_by_liveness: false,
             trial_timeout: self.options.trial_timeout,
             unready_timeout: Some(Duration::from_mins(5)),
             has_slots: false,
@@ -384,6 +385,7 @@ impl ClusterModel {
                 state: Some(state),
                 state_for,
                 ready_after: (state == WorkState::Ready).then(|| led_for.saturating_sub(state_for)),
+                has_passed_liveness: false,
                 is_switchover_target: lease.is_switchover_target,
                 has_switchover,
             }

@@ -52,6 +52,12 @@ impl Lifecycle {
             || !self.other_containers.is_empty()
     }
 
+    /// Whether only the liveness probe can show a trial that the work does not hang.
+    #[must_use]
+    pub fn is_proven_by_liveness(&self) -> bool {
+        self.liveness.is_some() && self.readiness.is_none()
+    }
+
     /// Whether a probe or hook is a command, which has to see the processes of the work.
     #[must_use]
     pub fn runs_commands(&self) -> bool {

@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Moment;
-use quorate_work_contract::{FailureCause, WorkState};
+use quorate_work_contract::{FailureCause, MAX_LIVENESS_WAIT, WorkState};
+use tokio::sync::Notify;
 use tokio::time::{Interval, MissedTickBehavior, interval, sleep};
 
 use super::handler::{ProbeResult, ProbeRules, ProbeRunner};
@@ -39,12 +40,14 @@ pub(in crate::command) struct ProbeFailure {
 }
 
 impl Lifecycle {
-    /// Runs `postStart` and the probes for newly started work, and reports changes of readiness. Returns the
-    /// first fatal failure.
+    /// Runs `postStart` and the probes for newly started work. Reports changes of readiness, and calls
+    /// `report_live` when the liveness probe first passes. Returns the first fatal failure.
     pub(in crate::command) async fn until_failure(
         &self,
         probe_runner: &ProbeRunner,
+        is_on_trial: bool,
         report: impl Fn(WorkState),
+        report_live: impl FnOnce(),
     ) -> ProbeFailure {
         let started_at = clock::now().at;
         for (action, fields) in self.actions_with_unknown_fields() {
@@ -68,12 +71,25 @@ impl Lifecycle {
             return failure;
         }
 
+        let regular_pass = Notify::new();
         let liveness = async {
             let Some(probe) = &self.liveness else { return pending().await };
             ProbeSchedule::after_initial_delay("liveness", probe, probe_runner, started_at)
                 .await
-                .wait_until_liveness_fails()
+                .wait_until_liveness_fails(&regular_pass)
                 .await
+        };
+
+        let first_liveness_pass = async {
+            let Some(probe) = self.liveness.as_ref().filter(|_| self.is_proven_by_liveness()) else {
+                return pending().await;
+            };
+            tokio::select! {
+                () = regular_pass.notified() => {}
+                () = ProbeSchedule::new("early-liveness", probe, probe_runner).try_for_trial(), if is_on_trial => {}
+            }
+            report_live();
+            pending::<Infallible>().await
         };
 
         let readiness = async {
@@ -94,6 +110,7 @@ impl Lifecycle {
         tokio::select! {
             failure = liveness => failure,
             never = readiness => match never {},
+            never = first_liveness_pass => match never {},
         }
     }
 }
@@ -158,15 +175,41 @@ impl<'a> ProbeSchedule<'a> {
         }
     }
 
-    async fn wait_until_liveness_fails(mut self) -> ProbeFailure {
+    async fn wait_until_liveness_fails(mut self, pass: &Notify) -> ProbeFailure {
         let mut ticks = ticks(self.probe.period);
         // Consume the first tick, which comes at once, so that the first attempt waits for a full period.
         ticks.tick().await;
         while !self.prober.has_failed() {
             ticks.tick().await;
             self.attempt().await;
+            if self.is_passing_or_unknown() {
+                pass.notify_one();
+            }
         }
         self.failure(FailureCause::LivenessProbe)
+    }
+
+    /// Tries the liveness probe as a startup probe is tried, and returns at its first pass. Failures have no
+    /// effect, and the attempts end when the trial no longer waits for them.
+    async fn try_for_trial(mut self) {
+        while clock::now().at.observer_elapsed(self.began_at) < MAX_LIVENESS_WAIT {
+            let pause = self.early_attempt().await;
+            if self.is_passing_or_unknown() || self.passes_within(pause).await {
+                return;
+            }
+        }
+        tracing::warn!(
+            election = self.election,
+            why = self.why,
+            waited_s = MAX_LIVENESS_WAIT.as_secs(),
+            "the liveness probe has not passed yet: the trial no longer waits for it"
+        );
+        pending().await
+    }
+
+    /// An unknown result counts as a pass, because the kubelet restarts no container for it.
+    fn is_passing_or_unknown(&self) -> bool {
+        self.prober.consecutive_successes() > 0 || self.has_logged_unknown
     }
 
     async fn wait_until_passed(&mut self) {

@@ -36,6 +36,8 @@ pub enum Report {
     StartAllowance(Duration),
     /// The state of this term's work has changed.
     Work(Term, WorkState),
+    /// This term's work, which has no readiness probe, has passed its liveness probe.
+    LivenessPassed(Term),
     /// This term's work has failed a probe, a hook or a health check.
     Unhealthy(Term, FailureCause),
     /// The soft deadline of this term has passed, and the work is being stopped.

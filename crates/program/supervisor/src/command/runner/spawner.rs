@@ -114,7 +114,9 @@ impl Spawner {
         let handlers = self.probe_runner(Some(term));
         let link = Rc::clone(&self.link);
         Box::pin(async move {
-            lifecycle.until_failure(&handlers, |state| link.report(Report::Work(term, state))).await
+            let report = |state| link.report(Report::Work(term, state));
+            let report_live = || link.report(Report::LivenessPassed(term));
+            lifecycle.until_failure(&handlers, link.election.is_on_trial(), report, report_live).await
         })
     }
 

@@ -59,6 +59,7 @@ impl Template {
             }),
             has_readiness: !matches!(self.behavior, Behavior::CrashesAfter(_)),
             has_health_check: false,
+            is_proven_by_liveness: false,
             trial_timeout: TrialTimeout::Guessed(TRIAL_TIMEOUT),
             unready_timeout: Some(Duration::from_mins(5)),
             has_slots: false,
