@@ -12,6 +12,7 @@ mod former_voters;
 mod inject;
 mod inject_advice;
 mod inject_choices;
+mod inject_edits;
 mod inject_elections;
 mod inject_once;
 mod inject_replicas;

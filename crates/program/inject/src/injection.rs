@@ -15,7 +15,7 @@ use crate::standbys::{InjectionTool, Standbys};
 use crate::workload::Workload;
 use crate::{
     Advice, Error, Readiness, Refusal, Report, Settings, SettingsSource, Traffic, candidate,
-    earlier_settings, guard, injector_annotations, old_pods, replicas, rollout,
+    earlier_settings, edited_handlers, guard, injector_annotations, old_pods, replicas, rollout,
 };
 
 pub(crate) struct Injection<'a> {
@@ -84,6 +84,7 @@ impl<'a> Injection<'a> {
         if let Some((earlier, now)) = earlier.as_ref().zip(earlier_settings::recover(workload)) {
             earlier_settings::changes::report(earlier, &now, self.source.reuses_values(), report);
         }
+        edited_handlers::warn(&before, &settings.options, report);
         if former.is_some() && !rollout::has_revision(&before) && rollout::has_revision(workload) {
             rollout::warn_of_rollout_without_trial(&settings, report);
         }

@@ -8,6 +8,7 @@
 mod candidate;
 mod default_image;
 mod earlier_settings;
+mod edited_handlers;
 mod effective_election;
 mod fields;
 mod guard;
@@ -195,6 +196,7 @@ pub fn remove(manifests: &str, only: &[String], replicas: Option<u16>) -> Result
             return Ok(());
         };
 
+        edited_handlers::warn(&before, &GivenOptions::default(), report);
         replicas::finish_removal(workload, &before, replicas, report)?;
         if record.is_agent() {
             report.change("removed the agent and its socket");
