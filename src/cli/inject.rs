@@ -62,8 +62,9 @@ pub(super) struct InjectArguments {
     /// Keep the settings of the last injection, except those that are given now
     #[arg(long, conflicts_with = "remove")]
     reuse_values: bool,
-    /// Set the number of pods. With one, there is no standby to take over. After --remove, all of them work
-    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..))]
+    /// Set the number of pods, whatever the manifest says. 0 stops the work, and with 1 there is no standby to
+    /// take over. After --remove, all pods work. Leave it out if the workload has an autoscaler
+    #[arg(long, value_name = "NUMBER")]
     replicas: Option<u16>,
     /// Change only this workload. May be repeated. In mode exec, several workloads need this flag, unless each
     /// has the label quorate.dev/inject: enabled or is injected already [default: all]

@@ -150,7 +150,7 @@ fn trial_is_not_announced_under_recreate() {
 
 /// Runs the plugin's command line. A shell function stands in for Helm, which the first tier lacks.
 #[test]
-fn argo_cd_plugin_passes_traffic_flag() {
+fn argo_cd_plugin_passes_traffic_and_replicas() {
     let mut pages = blocks("appendix/kubernetes.md", "yaml").into_iter();
     let plugin = pages.find(|block| block.contains("ConfigManagementPlugin")).unwrap();
     let plugin: Value = serde_yaml::from_str(&plugin).unwrap();
@@ -162,7 +162,9 @@ fn argo_cd_plugin_passes_traffic_flag() {
         let mut shell = Command::new("/bin/bash");
         shell.env_clear().env("PATH", programs).env("ARGOCD_ENV_WORKLOAD", "deployment/web");
         shell.envs(traffic.map(|value| ("ARGOCD_ENV_TRAFFIC", value)));
+        shell.envs(traffic.map(|_| ("ARGOCD_ENV_REPLICAS", "0")));
         let output = shell.args(["-c", &format!("helm() {{ echo '{input}'; }}; {line}")]).output().unwrap();
+        assert_eq!(stderr_text(&output).contains("replicas: 0"), traffic.is_some());
         let expected = if traffic.is_some() { "routes only to the leader" } else { "would send requests" };
         assert!(stderr_text(&output).contains(expected), "{}", stderr_text(&output));
     }

@@ -107,3 +107,41 @@ fn first_injection_advises_scaling_up_later() {
     let of_one = report("--replicas=1");
     assert!(of_one.contains("`kubectl scale deployment/billing --replicas 2`") && !of_one.contains("undo"));
 }
+
+#[test]
+fn replicas_flag_overrides_manifest_and_accepts_zero() {
+    for (written, given) in [(1, 3), (0, 3), (1, 0)] {
+        assert_eq!(injected(written, &[&format!("--replicas={given}")])["spec"]["replicas"], given);
+    }
+    let (removed, report) = run(&injected(1, &["--replicas=3"]), &["--remove", "--replicas=0"]);
+    assert_eq!(removed, workload("Deployment", 0));
+    assert!(!report.contains("warning"), "{report}");
+}
+
+/// A change of only the pipeline's variable must not ask for a trial.
+#[test]
+fn scaling_to_zero_and_back_keeps_template() {
+    let template = |replicas| injected(1, &[replicas])["spec"]["template"].take();
+    assert_eq!(template("--replicas=0"), template("--replicas=3"));
+}
+
+#[test]
+fn pipeline_is_told_to_scale_to_zero_first() {
+    let report = |replicas| run(&workload("Deployment", 1), &[RELEASE, replicas]).1;
+    let of_three = report("--replicas=3");
+    for text in ["after an apply that missed inject", "first apply it with --replicas 0", "scales them up"] {
+        assert!(of_three.contains(text), "{of_three}");
+    }
+    let of_zero = report("--replicas=0");
+    assert!(of_zero.contains("wait until its pods are gone") && !of_zero.contains("old pods"), "{of_zero}");
+    let overridden = run(&workload("Deployment", 0), &[RELEASE, "--replicas=3"]).1;
+    assert!(overridden.contains("--replicas overrides the 0"), "{overridden}");
+}
+
+#[test]
+fn key_prefix_may_change_together_with_scaling_to_zero() {
+    let flags = ["--reuse-values", "--options=--key-prefix=other"];
+    let running = injected(3, &[]);
+    assert!(!inject(running.to_string().as_bytes(), &flags).status.success());
+    assert_eq!(run(&running, &[&flags[..], &["--replicas=0"]].concat()).0["spec"]["replicas"], 0);
+}

@@ -156,9 +156,12 @@ fn inject_works_as_helm_post_renderer() {
             run(line("helm plugin install"), repo_root());
         }
         let manifests = run(
-            &line("helm upgrade --install billing").replace("upgrade --install", "template"),
+            &line("helm upgrade --install billing")
+                .replace("upgrade --install", "template")
+                .replace("\"$REPLICAS\"", "7"),
             folder.path(),
         );
         assert_eq!(template(&manifests)["spec"]["containers"][0]["command"][1], "exec", "{helm}");
+        assert!(manifests.contains("replicas: 7"), "{manifests}");
     }
 }

@@ -67,6 +67,12 @@ pub(crate) fn check(
     );
     if former.is_some() || before.is_live() {
         report.warn(format!("{difference}: {consequence}"));
+    } else if before.kind == Kind::Deployment {
+        report.remark(format!(
+            "if it is deployed already without a candidate, as after an apply that missed inject, the old pods keep \
+             working alongside the new leader. Kubernetes even scales them up to the new number of replicas before it \
+             replaces them. To avoid that, {remedy}"
+        ));
     } else {
         report.remark(format!("if it is deployed already, {consequence}"));
     }
@@ -86,14 +92,25 @@ fn remedy(before: &Workload, settings: &Settings, report: &mut Report) -> Option
     let replicas = before.spec().replica_count();
     Some(match before.kind {
         Kind::Job | Kind::Pod => return None,
+        _ if before.has_replicas() && settings.replicas == Some(0) => {
+            report.remark("wait until its pods are gone before you scale it up again");
+            return None;
+        }
         _ if before.is_fully_scaled_down() => {
-            report.remark(
-                "it is scaled to 0. Terminating pods do not show here, so make sure that they are gone",
-            );
+            report.remark(if before.is_live() || settings.replicas.is_none() {
+                "it is scaled to 0. Terminating pods do not show here, so make sure that they are gone"
+            } else {
+                "--replicas overrides the 0 in this manifest. If old pods run, first apply it with --replicas 0, and \
+                 wait until they are gone"
+            });
             return None;
         }
         _ if replicas == 0 => "wait until they are gone".to_owned(),
         _ if before.spec().strategy().is_recreate() && !adds_old_pods(before, settings) => return None,
+        // A pipeline would undo `kubectl scale`.
+        _ if before.has_replicas() && !before.is_live() && settings.replicas.is_some() => {
+            "first apply it with --replicas 0, and wait until the pods are gone".to_owned()
+        }
         Kind::Deployment | Kind::StatefulSet | Kind::Rollout => format!(
             "first run `kubectl scale {named} --replicas 0`, wait until they are gone, and give --replicas {}",
             settings.replicas.map_or(replicas.max(2), u64::from)

@@ -112,7 +112,7 @@ pub(crate) fn warn_of_parallel_work(
         workload.kubectl_arguments()
     );
     match workload.spec().replica_count() {
-        0 => report.remark("it stays at 0 replicas, and each pod that you start will work"),
+        0 => report.remark("it has 0 replicas, and each pod that you start will work"),
         1 if before.is_fully_scaled_down() || workload.spec().strategy().is_recreate() => {}
         1 => {
             report.warn(format!(
