@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `installation` | first steps, and the commands of the README and the manual |
 //! | `workloads` | work under `exec` or next to a sidecar, and sets of elections |
-//! | `injection` | `quorate inject` and the injector |
+//! | `injection` | `quorate inject`, the injector, and applies that miss them |
 //! | `traffic` | how the cluster shows the leader, and whom Services reach |
 //! | `releases` | rollouts, drains, upgrades, rollbacks and pipelines |
 //! | `voters` | other voters, a moved address, a lost quorum |
@@ -41,6 +41,7 @@ mod injection {
     pub mod injected;
     mod injected_guards;
     pub mod injector;
+    mod slips;
 }
 
 mod traffic {
@@ -53,6 +54,7 @@ mod releases {
     mod example_releases;
     mod example_upgrades;
     mod flux;
+    mod liveness;
     mod overrides;
     mod pipeline;
     pub mod rollouts;
@@ -82,6 +84,7 @@ mod test_cluster {
 }
 
 mod harness {
+    pub mod billing_chart;
     pub mod example;
     pub mod kubernetes;
     pub mod local_cluster;

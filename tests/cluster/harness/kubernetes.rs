@@ -186,6 +186,10 @@ impl Drop for TestNamespace {
             self.keep_logs();
             LAST_PANIC.with_borrow(|cause| eprintln!("the test {cause}"));
         }
+        // The guides' release has a policy outside its namespace.
+        let policy = format!("workloads.leader-quorate.{}.quorate.dev", self.name);
+        let kinds = "validatingadmissionpolicybinding,validatingadmissionpolicy";
+        let _ = self.kubectl(&["delete", kinds, &policy, "--ignore-not-found"]).output();
         // The cluster finishes this while the next test runs. Voters would use their whole grace period to wait for each other.
         for what in [&["namespace", &self.name][..], &["pods", "--all", "--grace-period=1"]] {
             if let Ok(output) = self.kubectl(&["delete", "--wait=false"]).args(what).output()

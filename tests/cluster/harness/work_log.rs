@@ -52,6 +52,13 @@ impl WorkLog<'_> {
         });
     }
 
+    /// How many pods work now. Each acts ten times a second.
+    pub fn count_workers(&self) -> usize {
+        self.clear();
+        eventually("forty actions", TEST_TIMEOUT, || self.all().len() >= 40);
+        self.all().into_iter().map(|(_, pod)| pod).collect::<BTreeSet<_>>().len()
+    }
+
     /// One pod works without a candidate, and no leader has worked since it began.
     pub fn assert_one_pod_has_taken_over_without_a_term(&self) {
         eventually("a pod works without a term", TEST_TIMEOUT, || {

@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use super::injector::ClusterObjectsGuard;
-use crate::harness::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, eventually};
+use crate::harness::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually};
 use crate::harness::work_log::{WorkLog, await_old_pods_deleted};
 use crate::installation::documented::Terminal;
 
@@ -19,13 +19,6 @@ fn billing_beginning_with(line: &str) -> Value {
 fn labelled(mut workload: Value) -> String {
     workload["spec"]["template"]["metadata"]["labels"]["quorate.dev/inject"] = "enabled".into();
     workload.to_string()
-}
-
-#[track_caller]
-fn refusal(terminal: &Terminal, line: &str) -> String {
-    let output = terminal.command(line).output().unwrap();
-    assert!(!output.status.success(), "{}", combined_output(&output));
-    combined_output(&output)
 }
 
 #[test]
@@ -66,7 +59,7 @@ fn failed_dry_run_other_key_prefix_and_replaced_images_start_no_second_worker() 
     let mut unclear = billing_beginning_with("false && quorate exec -- serve");
     unclear["spec"]["replicas"] = 1.into();
     namespace.apply(&unclear.to_string());
-    assert!(refusal(&terminal, &terminal.block_with("a dry run")).contains("may be a service"));
+    assert!(terminal.refusal(&terminal.block_with("a dry run")).contains("may be a service"));
     assert_eq!(namespace.get(&["deployment/billing"])["spec"]["replicas"], 1);
     terminal.run("kubectl delete deployment/billing --cascade=foreground");
     work_log.clear();
@@ -75,7 +68,7 @@ fn failed_dry_run_other_key_prefix_and_replaced_images_start_no_second_worker() 
     terminal.run("kubectl rollout status deployment/billing");
     work_log.assert_one_at_a_time();
     let change = "kubectl get deployment billing -o yaml | quorate inject --reuse-values --options '--key-prefix quorate:shop'";
-    assert!(refusal(&terminal, change).contains("Each prefix elects its own leader"));
+    assert!(terminal.refusal(change).contains("Each prefix elects its own leader"));
     Terminal::new(&namespace).at_page("reference/inject.md").run_block("--key-prefix quorate:shop");
     // Each prefix has terms of its own.
     work_log.clear();

@@ -87,6 +87,8 @@ fn webhook_guide_creates_singletons_in_two_namespaces() {
     terminal.run_block("patch deployment billing");
     terminal.compare(&DocumentedOutput::on("kubernetes/webhook.md", "status"), &billing);
     work_log.assert_old_pods_have_stopped_first();
+    terminal.run(&format!("set -e; {}", terminal.block_with("revisionHistoryLimit")));
+    assert!(terminal.refusal("kubectl rollout undo deployment/billing").contains("no rollout history"));
     work_log.clear();
 
     shop_is_refused_until_its_registry_can_be_read(&terminal, &shop, &registry);
@@ -142,10 +144,15 @@ fn shop_is_refused_until_its_registry_can_be_read(
     registry: &PrivateRegistry,
 ) {
     shop.kubectl_stdout(&["rollout", "status", "deployment/shop", "--timeout=3m"]);
-    let before: Vec<String> = shop.pods("app=shop").iter().map(name).collect();
-    shop.kubectl_stdout(&["patch", "deployment/shop", "--patch", LABEL]);
+    let label = format!("kubectl -n shop patch deployment/shop --patch '{LABEL}'");
+    assert!(terminal.refusal(&label).contains("the running pods have no candidate"));
+    terminal.run(&format!(
+        "kubectl -n shop scale deployment/shop --replicas 0 && {label} \
+         && kubectl -n shop wait pods --selector app=shop --for=delete --timeout 5m \
+         && kubectl -n shop scale deployment/shop --replicas 2"
+    ));
     await_refusal(terminal, "injector.registry.insecure");
-    assert_eq!(shop.pods("app=shop").iter().map(name).collect::<Vec<_>>(), before, "the old pods work on");
+    assert!(shop.pods("app=shop").is_empty());
 
     let insecure = format!("--set 'injector.registry.insecure={{{}}}'", registry.tunnel.address);
     terminal.run(&format!("{} {insecure}", terminal.block_with("pullSecrets").trim_end()));

@@ -43,6 +43,11 @@ impl Terminal {
         Self { page, ..self }
     }
 
+    /// A folder that lasts as long as the terminal.
+    pub fn folder(&self) -> &Path {
+        self.folder.path()
+    }
+
     pub fn command(&self, line: &str) -> Command {
         let folder = self.folder.path();
         let path: OsString = [folder.as_os_str(), &env::var_os("PATH").unwrap()].join(&OsString::from(":"));
@@ -54,6 +59,14 @@ impl Terminal {
 
     pub fn run(&self, line: &str) -> String {
         let printed = stdout_of(&mut self.command(line));
+        println!("$ {line}\n{printed}");
+        printed
+    }
+
+    /// Runs a command that must fail, and returns what it has printed.
+    #[track_caller]
+    pub fn refusal(&self, line: &str) -> String {
+        let printed = outcome(self.command(line).output().unwrap()).unwrap_err();
         println!("$ {line}\n{printed}");
         printed
     }
