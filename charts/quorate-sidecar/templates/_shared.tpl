@@ -1508,7 +1508,7 @@ If `query` has no result, as in Grafana, the template adds nothing. `%q` makes a
 {{- else if eq $cause "killed" }}because its container or process was killed
 {{- else if eq $cause "eviction" }}because its pod was evicted or deleted
 {{- else if eq $cause "operator" }}because an operator asked for a handover
-{{- else if eq $cause "restarts" }}because the service was restarted
+{{- else if eq $cause "restarts" }}because the service was restarted or resigned
 {{- else }}for an unknown reason{{ end }}{{ end }}`}}
 {{- end }}
 

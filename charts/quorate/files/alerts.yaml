@@ -244,7 +244,7 @@ groups:
             {{- else if eq $cause "killed" }}because its container or process was killed
             {{- else if eq $cause "eviction" }}because its pod was evicted or deleted
             {{- else if eq $cause "operator" }}because an operator asked for a handover
-            {{- else if eq $cause "restarts" }}because the service was restarted
+            {{- else if eq $cause "restarts" }}because the service was restarted or resigned
             {{- else }}for an unknown reason{{ end }}{{ end }}.
           runbook: docs/reference/alerts.md#quorateleasechurn
       # No alert reads the next four series: the threshold, the changes that do not count as churn, all changes, and those from crashes,

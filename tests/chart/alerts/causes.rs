@@ -25,7 +25,7 @@ const CAUSES: [(&str, &str); 8] = [
     ("killed", "because its container or process was killed"),
     ("eviction", "because its pod was evicted or deleted"),
     ("operator", "because an operator asked for a handover"),
-    ("restarts", "because the service was restarted"),
+    ("restarts", "because the service was restarted or resigned"),
     ("unknown", "for an unknown reason"),
 ];
 
