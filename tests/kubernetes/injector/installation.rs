@@ -96,7 +96,9 @@ impl Installation {
         objects
             .retain(|object| object["kind"] != "Deployment" && object["apiVersion"] != "cert-manager.io/v1");
         installation.create(&json!({"apiVersion": "v1", "kind": "List", "items": objects})).unwrap();
-        installation.write_kubeconfig();
+        if !installation.arguments.is_empty() {
+            installation.write_kubeconfig();
+        }
         eventually("pods can be made", || installation.kubectl(&["get", "serviceaccount/default"]).is_ok());
         installation
     }

@@ -20,7 +20,11 @@ struct Cluster(Installation);
 
 impl Cluster {
     fn new(test: &str) -> Self {
-        let cluster = Self(Installation::new(test, &[]));
+        Self::with_values(test, &[])
+    }
+
+    fn with_values(test: &str, values: &[&str]) -> Self {
+        let cluster = Self(Installation::new(test, values));
         let first = plain("Deployment", "first");
         cluster.start(&first);
         eventually("the policy is in force", || cluster.update(&injected(&first, &[])).is_err());
@@ -165,6 +169,18 @@ fn label_counts_as_candidate() {
 }
 
 #[test]
+fn label_is_no_candidate_without_an_injector() {
+    let cluster = Cluster::with_values("alone", &["--set=injector.enabled=false,workloadPolicy.enabled=true"]);
+    let original = workload("Deployment", "a");
+    cluster.start(&injected(&original, &[]));
+    cluster.assert_refused(&original, REMOVAL);
+
+    let unguarded = workload("Deployment", "b");
+    cluster.start(&unguarded);
+    cluster.assert_refused(&injected(&unguarded, &["--replicas=3"]), ADDITION);
+}
+
+#[test]
 fn key_prefix_counts_only_in_container_of_candidate() {
     let cluster = Cluster::new("containers");
     let _replica = cluster.0.start(&[]);
@@ -260,6 +276,7 @@ fn agents_cron_jobs_and_other_workloads_are_not_refused() {
     }
     cluster.start(&with_label);
     cluster.assert_passes(&without);
+    cluster.assert_refused(&plain("Deployment", "own"), REMOVAL);
 
     let mut cron_job = workload("CronJob", "report");
     cluster.0.create(&cron_job).unwrap();

@@ -32,12 +32,13 @@ and in an update a second one for the former template. Returns YAML. */}}
     one.sidecars.filter(c, c.name == 'quorate' && one.record != '' &&
     {{- $command | nindent 4 }} in ['run', 'agent']))
 # The election that `quorate inject` has written, or that the injector will give. Empty without a candidate, as with an agent.
+# `inject` keeps the injector's label, so without an injector a plain apply has that label, and still no candidate.
 - name: elections
   expression: >-
     variables.indices.map(i, [variables.templates[i]].map(one,
     size(variables.injectedContainers[i]) > 0 ?
     string(one.record).find(r'"election"\s*:\s*"[^"]*').find('[^"]*$') :
-    one.labels[?'quorate.dev/inject'].orValue('') != 'enabled' ||
+    {{ empty (include "quorate.hasInjector" .) }} || one.labels[?'quorate.dev/inject'].orValue('') != 'enabled' ||
     string(one.annotations[?'quorate.dev/agent'].orValue('')).trim().lowerAscii() == 'true' ||
     string(one.annotations[?'quorate.dev/mode'].orValue('')).trim() == 'agent' ? '' :
     string(one.annotations[?'quorate.dev/election'].orValue('')).trim() != '' ?
@@ -75,13 +76,15 @@ and in an update a second one for the former template. Returns YAML. */}}
   expression: >-
     variables.hasPods && (dyn(object).spec.?strategy.?type.orValue('') != 'Recreate' ||
     dyn(object).spec.replicas > dyn(oldObject).spec.replicas)
-# A template does not show the election of a chart's candidate, or of a `quorate exec` that the user has written.
+# A template does not show the election of a chart's candidate, or of a `quorate exec` that the user has written. An update
+# that only has such a command before or after still adds or removes a candidate.
 - name: isUnderWorkloadPolicy
   expression: >-
     request.kind.group == 'apps' && !variables.indices.exists(i, size(variables.injectedContainers[i]) == 0 &&
     [variables.templates[i]].exists(one, 'quorate.dev/configuration' in one.annotations ||
-    size(one.containers) == 1 && one.containers.exists(c,
-    {{- $command | nindent 4 }} == 'exec') ||
     one.sidecars.exists(c, ('quorate.dev/' + c.name + '-configuration') in one.annotations &&
-    {{- $command | nindent 4 }} == 'run')))
+    {{- $command | nindent 4 }} == 'run'))) &&
+    !variables.indices.all(i, size(variables.injectedContainers[i]) == 0 && size(variables.templates[i].containers) == 1 &&
+    variables.templates[i].containers.exists(c,
+    {{- $command | nindent 4 }} == 'exec'))
 {{- end -}}
