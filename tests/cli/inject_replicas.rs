@@ -34,6 +34,12 @@ fn replicas_after_removal(object: &Value) -> Value {
 }
 
 #[test]
+fn number_of_replicas_in_a_pipeline_leaves_the_pod_template_alone() {
+    let template = |flag| injected(1, &[flag])["spec"]["template"].take();
+    assert_eq!(["--replicas=0", "--replicas=1"].map(template), ["--replicas=3"; 2].map(template));
+}
+
+#[test]
 fn removal_sets_one_replica_if_injected_at_zero() {
     for kind in ["Deployment", "StatefulSet"] {
         for flags in [&[RELEASE][..], &[RELEASE, "--replicas=1"], &[RELEASE, "--replicas=3"]] {

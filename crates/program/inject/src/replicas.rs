@@ -35,6 +35,11 @@ pub(crate) fn set(
         report.change(format!("{REPLICAS_KEY}: {desired}"));
         original = original.or((*current != 0).then_some(current));
     }
+    // The record is part of the pod template. If it lacked the count whenever the flag equals it, a pipeline that only
+    // scales would replace all pods.
+    if desired.is_some() && former.is_none() && !before.is_live() {
+        original = (*current != 0).then_some(current);
+    }
     if desired.is_some() || original.is_some() {
         workload.spec_mut()?.replicas().replace(desired.unwrap_or_else(|| current.clone()));
     }
