@@ -110,7 +110,8 @@ impl ElectionWorker {
             reason = inner.wait_for_stop(term) => reason.is_some_and(|reason| stop.report(reason)),
             () = self.removed.cancelled() => {
                 inner.handle.drain();
-                inner.give_up(term, Cause::Shutdown);
+                // If the program has already ended the leadership, this removal is not the cause.
+                inner.give_up(term, inner.control.cause_of(term).unwrap_or(Cause::Shutdown));
                 stop.send(EndReason::Resigned);
                 true
             }
