@@ -2,7 +2,7 @@
 //!
 //! `__exit__` is native code, because Python may run a signal handler before the first line of any Python
 //! function. If the handler raises, as that of Ctrl-C does, the function has done nothing, and `with` does
-//! not call it again: the lease would stay held. So the release begins before any Python code runs.
+//! not call it again: the lease would stay held. So the release begins whatever Python code raises.
 //!
 //! The methods of `_native` are called by name, because in `quorate.testing` that attribute is a Python
 //! object.
@@ -47,7 +47,9 @@ impl LeaseBlock {
             return Ok(());
         }
         let is_lost = native.call_method0("is_lost")?.is_truthy()?;
+        let recorded = record_exit(slf.as_any(), error);
         let releasing = native.call_method1("leave", (error,))?;
+        recorded?;
         slf.call_method1("_finish_exit", (releasing, is_lost && kind.is_none())).map(drop)
     }
 }
@@ -121,19 +123,32 @@ impl CandidateBlock {
         slf.call_method0("start").inspect_err(|_| drop(Self::__exit__(slf, &PyTuple::empty(slf.py()))))
     }
 
-    #[pyo3(signature = (*_error))]
-    fn __exit__(slf: &Bound<'_, Self>, _error: &Bound<'_, PyTuple>) -> PyResult<()> {
+    #[pyo3(signature = (*arguments))]
+    fn __exit__(slf: &Bound<'_, Self>, arguments: &Bound<'_, PyTuple>) -> PyResult<()> {
         // The GIL excludes other threads. The count may be 0: a set does not count its blocks, and a forked
         // child begins at 0.
         let blocks = slf.get().blocks();
+        // Python code lets other threads run, so it must not come between the count and the stop.
+        let is_last = blocks.load(Ordering::SeqCst) <= 1;
+        let recorded = match arguments.get_item(1) {
+            Ok(error) if is_last => record_exit(slf.as_any(), &error),
+            _ => Ok(()),
+        };
         let others = blocks.load(Ordering::SeqCst).saturating_sub(1);
         blocks.store(others, Ordering::SeqCst);
         if others > 0 {
-            return Ok(());
+            return recorded;
         }
         let stopping = slf.getattr("_native")?.call_method0("stop")?;
+        recorded?;
         slf.call_method1("_finish_exit", (stopping,)).map(drop)
     }
+}
+
+/// Records the exception that leaves a block, if any, as the cause of the end. This runs Python code, so the caller
+/// must begin the release even if the result is an error.
+fn record_exit(block: &Bound<'_, PyAny>, error: &Bound<'_, PyAny>) -> PyResult<()> {
+    if error.is_none() { Ok(()) } else { block.call_method1("_record_exit", (error,)).map(drop) }
 }
 
 fn open_blocks<'py>(lock: &Bound<'py, LockBlock>) -> PyResult<Bound<'py, PyList>> {

@@ -19,7 +19,7 @@ use tracing::{error, warn};
 use crate::election::{leader_tuple, map_json_error};
 use crate::errors;
 use crate::events::Events;
-use crate::lease::Lease;
+use crate::lease::{Lease, WeakLease, cause_named};
 use crate::pending::{Pending, with_timeout};
 use crate::process_local::ProcessLocal;
 use crate::runtime::Service;
@@ -51,8 +51,22 @@ struct Running {
 struct Inbox {
     /// The leaderships that the program has not taken yet, by election.
     leases: BTreeMap<String, Lease>,
+    /// All leaderships that the set has won, taken or not. Some have ended.
+    won: Vec<WeakLease>,
     /// Set once no more leaderships will arrive: `Ok` after a stop, or the cause of a failure.
     end: Option<Result<(), String>>,
+}
+
+impl Inbox {
+    fn insert(&mut self, election: String, lease: Lease) {
+        // Prune only when the list is full, and then leave room, so that a large set is not searched at each win.
+        if self.won.len() == self.won.capacity() {
+            self.won.retain(|won| !won.is_dropped());
+            self.won.reserve(self.won.len());
+        }
+        self.won.push(lease.downgrade());
+        self.leases.insert(election, lease);
+    }
 }
 
 impl Elections {
@@ -146,6 +160,15 @@ impl Elections {
         Pending::begin(events, |py, events| events.map(Events::new).into_py_any(py))
     }
 
+    /// Sets what the history records for the present leaderships. Stops no work.
+    fn set_cause(&self, cause: &str) {
+        if let Some(running) = self.running.get() {
+            for lease in &running.inbox.borrow().won {
+                lease.set_cause(cause_named(cause));
+            }
+        }
+    }
+
     /// Tells all work to stop, and ends the campaigns. Each election is handed over when the program releases
     /// its leadership.
     fn finish(&self) {
@@ -175,7 +198,7 @@ async fn take(inbox: watch::Sender<Inbox>) -> Result<Option<Lease>, String> {
     let mut changes = inbox.subscribe();
     loop {
         let mut taken = None;
-        inbox.send_if_modified(|Inbox { leases, end }| {
+        inbox.send_if_modified(|Inbox { leases, end, .. }| {
             let lease = from_fn(|| leases.pop_first())
                 .find(|(_, lease)| lease.may_work())
                 .map(|(_, lease)| Ok(Some(lease)));
@@ -212,7 +235,7 @@ async fn run_set(
             Ok(Assignment::Lead(leadership)) => {
                 let election = leadership.election().to_owned();
                 let lease = Lease::for_election(leadership, service);
-                inbox.send_modify(|inbox| drop(inbox.leases.insert(election, lease)));
+                inbox.send_modify(|inbox| inbox.insert(election, lease));
             }
             // Dropping a lease from the inbox releases the lease. A lease that the program has already taken
             // reports its end by itself.
@@ -236,6 +259,11 @@ async fn run_set(
     };
 
     drop(requests);
-    inbox.send_replace(Inbox { leases: BTreeMap::new(), end: Some(end) });
+    // Pass each leadership's own cause first. The end of the set would pass a shutdown.
+    for lease in &inbox.borrow().won {
+        lease.drain();
+        lease.give_up();
+    }
+    inbox.send_replace(Inbox { end: Some(end), ..Inbox::default() });
     set.end().await;
 }

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use quorate::Leadership;
+use quorate::{Cause, Leadership};
 use quorate_host::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 
@@ -23,7 +23,9 @@ pub struct Finish {
 impl Finish {
     pub fn request(&self) {
         self.requested.cancel();
-        self.latest.lock().give_up();
+        let latest = self.latest.lock();
+        latest.set_cause(Cause::Shutdown);
+        latest.give_up();
     }
 
     pub fn is_requested(&self) -> bool {
@@ -41,7 +43,7 @@ impl Finish {
         *self.latest.lock() = lease.downgrade();
         // A request since the end of the campaign has found the previous lease.
         if self.is_requested() {
-            self.latest.lock().give_up();
+            self.request();
         }
         lease
     }

@@ -30,9 +30,16 @@ impl Leaderships {
     }
 
     /// Tells the work to stop. The leases are renewed until they are released.
-    pub fn give_up(&self) {
+    pub fn give_up(&self, cause: &Cause) {
         for leadership in &self.0 {
-            hosting::LeadershipView::of(leadership).give_up(Cause::Resigned);
+            hosting::LeadershipView::of(leadership).give_up(cause.clone());
+        }
+    }
+
+    /// Shows the candidates as unable to lead, because they are ending.
+    pub fn drain(&self) {
+        for leadership in &self.0 {
+            hosting::LeadershipView::of(leadership).drain();
         }
     }
 

@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PySystemExit;
 use pyo3::prelude::*;
-use quorate::{EndReason, Leadership, Lock, NotAcquired};
+use quorate::{Cause, EndReason, Leadership, Lock, NotAcquired};
 use quorate_host::sync::Mutex;
 use tokio::task::JoinHandle;
 use tokio_util::task::AbortOnDropHandle;
@@ -73,20 +73,42 @@ struct Held {
     hold: Option<Hold>,
     /// The task of `release_after`, which releases the lease after a delay.
     timer: Option<AbortOnDropHandle<()>>,
+    /// What the history will record. The cause waits here, because passing it on tells the work to stop.
+    cause: Cause,
 }
 
 impl WeakLease {
+    pub fn is_dropped(&self) -> bool {
+        self.0.strong_count() == 0
+    }
+
+    /// See [`Shared::set_cause`].
+    pub fn set_cause(&self, cause: Cause) {
+        if let Some(shared) = self.0.upgrade() {
+            shared.set_cause(cause);
+        }
+    }
+
+    /// See [`Leaderships::drain`].
+    pub fn drain(&self) {
+        if let Some(shared) = self.0.upgrade() {
+            shared.read_leaderships(Leaderships::drain);
+        }
+    }
+
     /// Tells the work to stop, and keeps the lease until it is released.
     pub fn give_up(&self) {
-        if let Some(shared) = self.0.upgrade() {
-            shared.read_leaderships(Leaderships::give_up);
+        if let Some(shared) = self.0.upgrade()
+            && let Some(held) = &*shared.held()
+        {
+            held.leaderships.give_up(&held.cause);
         }
     }
 }
 
 impl Held {
     async fn release(self) {
-        let Self { leaderships, locks, hold, timer: _ } = self;
+        let Self { leaderships, locks, hold, .. } = self;
         if let Some(hold) = hold {
             tokio::time::sleep_until(hold.end).await;
         }
@@ -111,6 +133,18 @@ impl Shared {
     /// Calls a function on the leadership, unless it was released.
     fn read_leaderships<T>(&self, read: impl FnOnce(&Leaderships) -> T) -> Option<T> {
         self.held().as_ref().map(|held| read(&held.leaderships))
+    }
+
+    /// Sets why the program ends this leadership, and stops no work. The first cause other than `Resigned` counts,
+    /// and none counts once the work has been told to stop. A lock has no history.
+    pub fn set_cause(&self, cause: Cause) {
+        if let Some(held) = &mut *self.held()
+            && held.locks.is_empty()
+            && held.cause == Cause::Resigned
+            && held.leaderships.may_work()
+        {
+            held.cause = cause;
+        }
     }
 
     /// Releases the lease at the end of the program, unless a timer will release it.
@@ -143,6 +177,10 @@ impl Shared {
     /// for a `hold_at_least` that runs in the background.
     fn release_then(&self, skip_hold: bool, done: impl FnOnce() + Send + 'static) -> Option<JoinHandle<()>> {
         if let Some(mut held) = self.take() {
+            if held.locks.is_empty() {
+                // Pass the cause now, because the end of a set may overtake the task that releases.
+                held.leaderships.give_up(&held.cause);
+            }
             held.hold = held.hold.filter(|hold| !skip_hold && hold.is_active());
             if held.hold.is_none_or(|hold| !hold.is_in_background()) {
                 return Some(self.service.release(held.release().map(|()| done())));
@@ -163,12 +201,14 @@ impl Shared {
 impl Lease {
     pub fn for_locks(locks: Vec<Lock>, min_hold: MinHold, service: &'static Service) -> Self {
         let leaderships = Leaderships(locks.iter().map(Lock::leadership).collect());
-        Self::new(Held { leaderships, locks, hold: Some(min_hold.begin()), timer: None }, service)
+        let hold = Some(min_hold.begin());
+        Self::new(Held { leaderships, locks, hold, timer: None, cause: Cause::Resigned }, service)
     }
 
     pub fn for_election(leadership: Leadership, service: &'static Service) -> Self {
         let leaderships = Leaderships(vec![leadership]);
-        Self::new(Held { leaderships, locks: Vec::new(), hold: None, timer: None }, service)
+        let held = Held { leaderships, locks: Vec::new(), hold: None, timer: None, cause: Cause::Resigned };
+        Self::new(held, service)
     }
 
     fn new(held: Held, service: &'static Service) -> Self {
@@ -238,6 +278,11 @@ impl Lease {
     /// Sets whether the lease stays held when the last reference is gone.
     fn set_needs_release(&self, needs_release: bool) {
         self.needs_release.store(needs_release, Ordering::SeqCst);
+    }
+
+    /// Sets what the history records when the leadership is released.
+    fn set_cause(&self, cause: &str) {
+        self.downgrade().set_cause(cause_named(cause));
     }
 
     /// Whether this process has obtained the lease, released or not: false in a child of a fork.
@@ -389,6 +434,15 @@ fn has_failed(error: &Bound<'_, PyAny>) -> PyResult<bool> {
     }
     let code = error.getattr("code")?;
     Ok(!code.is_none() && !code.eq(0)?)
+}
+
+/// The cause for one of the names in `_causes.py`.
+pub fn cause_named(name: &str) -> Cause {
+    match name {
+        "error" => Cause::Error,
+        "shutdown" => Cause::Shutdown,
+        _ => Cause::Resigned,
+    }
 }
 
 /// The name of an end reason in the Python API.

@@ -24,6 +24,7 @@ mod leaderships;
 mod lease;
 mod lock;
 mod logs;
+mod loops;
 mod metrics;
 mod pace;
 mod pending;
@@ -51,6 +52,8 @@ mod native {
     use super::lease::Lease;
     #[pymodule_export]
     use super::lock::LockSettings;
+    #[pymodule_export]
+    use super::loops::Loop;
     #[pymodule_export]
     use super::metrics::Metrics;
     #[pymodule_export]

@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::hold::Holds;
-use crate::lease::Shared;
+use crate::lease::{Shared, cause_named};
 use crate::logs::{self, Record};
 use crate::process_local::{self, PerProcess};
 
@@ -263,15 +263,18 @@ pub fn park_if_closed() {
     }
 }
 
-/// Ends all candidates when the program exits. If `is_work_over`, also begins to release all leases.
+/// Ends all candidates when the program exits for `cause`. If `is_work_over`, also begins to release all leases.
 #[pyfunction]
-pub fn end_work(py: Python<'_>, is_work_over: bool) {
+pub fn end_work(py: Python<'_>, is_work_over: bool, cause: &str) {
     let Some(service) = CURRENT.existing() else { return };
     py.detach(|| {
+        // A lease that is dropped here removes itself from the list, so the list must not be locked.
+        let leases: Vec<_> = service.leases().values().filter_map(Weak::upgrade).collect();
+        for lease in &leases {
+            lease.set_cause(cause_named(cause));
+        }
         service.ending.cancel();
         if is_work_over {
-            // A lease that is dropped here removes itself from the list, so the list must not be locked.
-            let leases: Vec<_> = service.leases().values().filter_map(Weak::upgrade).collect();
             for lease in leases {
                 lease.end();
             }

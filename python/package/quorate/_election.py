@@ -10,6 +10,7 @@ from collections.abc import AsyncIterator, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from . import _deadlocks, _ending, _green, _native
+from ._causes import cause_of
 from ._lease import AsyncLease, Lease
 from ._observing import Events, Leader
 from ._waiting import LOGGER, Duration, await_result, block_on, optional_milliseconds
@@ -26,6 +27,11 @@ class Election(_native.CandidateBlock):
     and yields the leadership as a `Lease` or an `AsyncLease`. The leadership is released when the
     iteration ends for any reason. To end the loop after the running action, as at SIGTERM, call
     `finish()`.
+
+    The history records why each leadership has ended. An `Exception` that leaves the loop or a
+    `with` block is an error. `finish()`, Ctrl-C and an exception from the handler of SIGTERM are a
+    shutdown. `break`, `stop()`, `sys.exit()` and a cancellation are a resignation. The loop cannot
+    see an exception if you store its iterator, or wrap it in a generator of your own.
 
     If a framework owns the main loop, call `start()` to campaign in the background, and check
     `leadership` before each operation.
@@ -87,8 +93,13 @@ class Election(_native.CandidateBlock):
 
     def __iter__(self) -> Iterator[Lease]:
         """Campaign until `finish()`. Yield each leadership, and release it when its iteration ends."""
+        latest = _LatestLease[Lease]()
+        return _native.Loop(self._leaderships(latest), latest.record_exit)
+
+    def _leaderships(self, latest: _LatestLease[Lease]) -> Iterator[Lease]:
         while (lease := self._campaign()) is not None:
             try:
+                latest.lease = lease
                 # For deadlock detection, the loop body counts as the lease's `with` block.
                 lease._record_hold(sys._getframe())
                 yield lease
@@ -99,7 +110,8 @@ class Election(_native.CandidateBlock):
 
     def __aiter__(self) -> AsyncIterator[AsyncLease]:
         """Campaign until `finish()`, like `__iter__`, and yield each leadership as an `AsyncLease`."""
-        return _AsyncLeaderships(self._native, self._request)
+        leaderships = _AsyncLeaderships(self._native, self._request)
+        return _native.Loop(leaderships, leaderships.record_exit)
 
     def leader(self) -> Leader | None:
         """Return the leader as last seen by this process, or `None`.
@@ -171,6 +183,9 @@ class Election(_native.CandidateBlock):
 
         Loops over the election end, on a standby at once. `campaign()` raises `QuorateError`.
 
+        The history records a shutdown, even if the work then raises an exception. So call this
+        before you close anything that the work uses, such as a database pool.
+
         >>> election = voters.election("mailer")
         >>> for leadership in election:
         ...     while leadership:
@@ -184,6 +199,11 @@ class Election(_native.CandidateBlock):
         """Stop the background campaign, and release its leadership. Stop your work first."""
         self._finish_exit(self._native.stop())
 
+    def _record_exit(self, error: BaseException) -> None:
+        """Record the exception that leaves the last block as the cause of the leadership's end."""
+        if (native := self._native.leadership()) is not None:
+            native.set_cause(cause_of(error))
+
     def _finish_exit(self, stopping: Pending[None] | None) -> None:
         """Wait for the stop that `stop` or the native `__exit__` has started."""
         self._started_pid = None
@@ -191,22 +211,30 @@ class Election(_native.CandidateBlock):
             block_on(stopping)
 
 
-class _AsyncLeaderships(AsyncIterator[AsyncLease]):
+class _LatestLease[T: (Lease, AsyncLease)]:
+    """The latest leadership of one loop. An exception in that loop must not reach another loop's leadership."""
+
+    lease: T | None = None
+
+    def record_exit(self, error: BaseException) -> None:
+        if self.lease is not None:
+            self.lease._record_exit(error)
+
+
+class _AsyncLeaderships(_LatestLease[AsyncLease], AsyncIterator[AsyncLease]):
     """The iterator behind `async for`. An async generator would be finalized late, delaying the release."""
 
     def __init__(self, native: _native.Election, request: _deadlocks.LeaseRequest) -> None:
         self._native, self._request = native, request
-        self._lease: AsyncLease | None = None
 
     async def __anext__(self) -> AsyncLease:
-        if self._lease is not None:
-            await self._lease.release()
+        if self.lease is not None:
+            await self.lease.release()
         if (native := await await_result(self._native.campaign(None))) is None:
             raise StopAsyncIteration
-        self._lease = AsyncLease(native, self._request)
-        return self._lease
+        self.lease = AsyncLease(native, self._request)
+        return self.lease
 
     def __del__(self) -> None:
-        lease = getattr(self, "_lease", None)
-        if lease is not None:
-            lease._release_soon()
+        if self.lease is not None:
+            self.lease._release_soon()

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import AsyncIterator, Iterable, Iterator
+from types import TracebackType
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from . import _deadlocks, _green, _native
+from ._causes import cause_of
 from ._lease import AsyncLease, Lease
 from ._names import Name, normalize_name, normalize_names
 from ._observing import Events, Leader
@@ -116,8 +118,9 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
 
         A moment later, each leadership becomes false, and loops over the set end. A leadership stays
         held until the work releases it. A task in `async with leadership:` is cancelled, as at any
-        handover.
+        handover. The history records a shutdown, even if the work then raises an exception.
         """
+        self._native.set_cause("shutdown")
         self._native.finish()
 
     def stop(self) -> None:
@@ -133,6 +136,10 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
         """Return the set, which is stopped when the block exits."""
         return self
 
+    def _record_exit(self, error: BaseException) -> None:
+        """Record the exception that leaves the block as the cause of the end of all leaderships."""
+        self._native.set_cause(cause_of(error))
+
     def _finish_exit(self, stopping: Pending[None] | None) -> None:
         """Wait for the stop that `stop` or the native `__exit__` has started."""
         if stopping is not None:
@@ -142,9 +149,15 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
         """Return the set, which is stopped when the block exits."""
         return self
 
-    async def __aexit__(self, *error: object) -> None:
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
         """Stop the set, like `stop`, without blocking the event loop."""
-        stopping = self._native.stop()
+        try:
+            if error is not None:
+                self._record_exit(error)
+        finally:
+            stopping = self._native.stop()
         if stopping is not None and current_task_or_none() is not None:
             await await_result(stopping)
 

@@ -10,6 +10,7 @@ import weakref
 from typing import TYPE_CHECKING
 
 from . import _green, _native
+from ._causes import cause_of
 from ._waiting import LOGGER
 
 if TYPE_CHECKING:
@@ -37,7 +38,7 @@ def _at_exit() -> None:
         daemons = [thread.name for thread in threads if thread is not threading.main_thread()]
         if daemons:
             _warn_of_leaderships(daemons)
-        _native.end_work(threads == [threading.main_thread()])
+        _native.end_work(threads == [threading.main_thread()], cause_of(_fatal_exception()))
         _wait_for_holds()
     finally:
         _native.close()
@@ -63,9 +64,13 @@ def _warn_of_leaderships(daemons: list[str]) -> None:
             )
 
 
-def _wait_for_holds() -> None:
+def _fatal_exception() -> BaseException | None:
     # The fatal exception is in `last_exc` once Python has printed it, and in `exception()` under `multiprocessing`.
-    is_interrupted = isinstance(sys.exception() or getattr(sys, "last_exc", None), KeyboardInterrupt)
+    return sys.exception() or getattr(sys, "last_exc", None)
+
+
+def _wait_for_holds() -> None:
+    is_interrupted = isinstance(_fatal_exception(), KeyboardInterrupt)
     if is_interrupted or (holds := _native.wait_for_holds()) is None:
         return
     try:

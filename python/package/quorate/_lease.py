@@ -13,6 +13,7 @@ from types import FrameType, TracebackType
 from typing import TYPE_CHECKING, NoReturn
 
 from . import _deadlocks, _native
+from ._causes import cause_of
 from ._names import Name, normalize_name
 from ._threads import ThreadCalls
 from ._waiting import (
@@ -196,6 +197,11 @@ class _AnyLease:
         # The work ends with the block, even if the event loop is closed while the block is open.
         self._native.set_needs_release(False)
         self._record_hold(sys._getframe(1))
+
+    def _record_exit(self, error: BaseException) -> None:
+        """Record the exception that leaves the loop or block as the cause of the leadership's end."""
+        if not self._is_lock:
+            self._native.set_cause(cause_of(error))
 
     def _leave_soon(self, error: BaseException | None) -> None:
         """End the lease's block without waiting for the release."""
@@ -418,7 +424,11 @@ class AsyncLease(_AnyLease):
         # If other code also cancelled the task, propagate the error.
         if self._has_cancelled and task is not None and task.uncancel() > self._prior_cancels:
             is_own_cancel = False
-        is_lost = await self._leave(error)
+        try:
+            if error is not None:
+                self._record_exit(error)
+        finally:
+            is_lost = await self._leave(error)
         if self._is_lock and (is_own_cancel or (is_lost and kind is None)):
             raise LeaseLostError(self.name, self._native.term) from error
         return is_own_cancel

@@ -171,6 +171,9 @@ class Elections:
     def _has_ended(self) -> bool:
         return self._is_stopped and not any(election.has_lease() for election in self._elections.values())
 
+    def set_cause(self, cause: str) -> None:
+        """Do nothing, because in-memory elections have no history."""
+
     def finish(self) -> None:
         with self._state.change():
             self._is_stopped = True

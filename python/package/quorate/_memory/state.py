@@ -260,6 +260,9 @@ class Lease:
     def set_needs_release(self, needs_release: bool) -> None:
         """Do nothing, because garbage collection never releases an in-memory lease."""
 
+    def set_cause(self, cause: str) -> None:
+        """Do nothing, because in-memory elections have no history."""
+
     def is_in_owner_process(self) -> bool:
         return True
 
