@@ -83,6 +83,9 @@ func newRequest(name string, options []Option) request {
 	return r
 }
 
+// isCampaign reports whether r is for an election. Each request for a lock has a wait.
+func (r request) isCampaign() bool { return r.WaitMs == nil }
+
 // withWait returns r with a wait that ends just before ctx's deadline. If ctx has none, the wait is defaultWait.
 func (r request) withWait(ctx context.Context, defaultWait time.Duration) request {
 	wait := defaultWait
@@ -219,6 +222,10 @@ func (r *retrier) pause(ctx context.Context, err error) error {
 // work, or the error from [Client.Campaign].
 //
 // When ctx is done, the lease is still renewed until work returns, without a time limit.
+//
+// The history records an error if work returns one before it was told to stop, and a shutdown if ctx is cancelled. It
+// records no reason if work returns nil, or if ctx has expired or was cancelled with an error of your own. If work
+// panics, its goroutines may still run. So the lease expires, and the history records a client that stopped renewing.
 func (c *Client) Lead(ctx context.Context, name string, work func(context.Context) error, options ...Option) error {
 	for {
 		lease, err := c.Campaign(ctx, name, options...)
@@ -234,11 +241,19 @@ func (c *Client) Lead(ctx context.Context, name string, work func(context.Contex
 func (l *Lease) run(ctx context.Context, work func(context.Context) error) (wasStopped bool, err error) {
 	workCtx, cancel := context.WithCancelCause(l.Context())
 	defer cancel(nil)
-	defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
+	defer context.AfterFunc(ctx, func() {
+		l.recordCancellation(ctx)
+		cancel(context.Cause(ctx))
+	})()
 	// If work panics, its goroutines may still be running. So let the lease expire instead of releasing it.
 	defer l.stopRenewing()
 	err = work(leaseContext{workCtx, l})
 	wasStopped = errors.Is(l.Err(), ErrStopped)
+	// The work may have seen the cancellation of ctx before the function above has run.
+	l.recordCancellation(ctx)
+	if err != nil {
+		l.Fail()
+	}
 	l.skipHold.Store(err != nil)
 	if err := l.Release(); err != nil {
 		l.client.logger.WarnContext(ctx, "cannot release the lease; it will expire", "election", l.Name(), "error", err)
@@ -260,6 +275,7 @@ func (c *Client) acquire(ctx context.Context, r request) (*Lease, error) {
 		return nil, &Error{Status: http.StatusOK, Message: "the response has no lease: is this `quorate agent`?"}
 	}
 	lease := newLease(ctx, c, granted)
+	lease.request = r
 	if err := lease.start(ctx, sent, r.exitAtEnd); err != nil {
 		// If this fails too, the lease expires.
 		cleanUp(ctx, func() { _ = lease.ReleaseNow() })

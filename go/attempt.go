@@ -82,7 +82,7 @@ func (t *attempt) withdraw() {
 		return
 	}
 	// After a dial error, the agent has gone, and its leases expire.
-	if err := t.client.release(t.id, true); err != nil && !isDialError(err) && !t.client.hasWarned.Swap(true) {
+	if err := t.client.release(t.id, true, noCause); err != nil && !isDialError(err) && !t.client.hasWarned.Swap(true) {
 		t.client.logger.Warn("cannot withdraw a request for a lease; the name may stay locked for a ttl", "name", t.name, "error", err)
 	}
 }

@@ -123,10 +123,16 @@ func (c *Client) call(ctx context.Context, method, path string, body, reply any,
 }
 
 // release deletes a lease at the agent. Retrying is safe, because lease IDs are unique.
-func (c *Client) release(id string, skipHold bool) error {
-	path := leasePath(id)
+func (c *Client) release(id string, skipHold bool, stated cause) error {
+	path, query := leasePath(id), url.Values{}
 	if skipHold {
-		path += "?hold=false"
+		query.Set("hold", "false")
+	}
+	if stated != noCause {
+		query.Set("cause", string(stated))
+	}
+	if len(query) > 0 {
+		path += "?" + query.Encode()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()

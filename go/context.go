@@ -21,8 +21,11 @@ func (c leaseContext) Err() error {
 }
 
 func (c leaseContext) Value(k any) any {
-	if k == (key.Lease{}) {
+	switch k {
+	case key.Lease{}:
 		return c.lease
+	case key.RecordCancellation{}:
+		return c.lease.recordCancellation
 	}
 	return c.Context.Value(k)
 }

@@ -11,6 +11,11 @@
 // may acquire the name soon after. Both use this process's own clock, so an agent that hangs or crashes cannot delay
 // them.
 //
+// # Causes
+//
+// The history and the churn alert say why a leadership has ended. [Client.Lead] reports an error of the work and a
+// shutdown by itself. With [Client.Campaign], call [Lease.Fail] before you release the lease of work that has failed.
+//
 // # Limits
 //
 // Work that ignores its context can run past the hard deadline, unless you use [ExitAtEnd]. A write that was sent in

@@ -21,6 +21,7 @@ const (
 // Renewal continues while the work is stopping, for as long as the agent allows. A Lease is safe for concurrent use.
 type Lease struct {
 	client  *Client
+	request request
 	granted grant
 
 	// Cancelled when the work must stop.
@@ -34,6 +35,8 @@ type Lease struct {
 
 	release  func() error
 	skipHold atomic.Bool
+	// Nil until the work has failed, or the program has told it to stop.
+	cause atomic.Pointer[cause]
 
 	mutex     sync.Mutex
 	deadlines deadlines
@@ -79,6 +82,8 @@ func (l *Lease) Err() error { return l.update(nil).stopped }
 
 // Release releases the lease, so that the next holder can start immediately. Call it after the work has returned, even
 // if the lease was stopped. If Release fails, the lease expires by itself. Further calls only return the first result.
+//
+// Release gives no reason for the end of a leadership. If the work has failed, call [Lease.Fail] first.
 func (l *Lease) Release() error { return l.release() }
 
 // ReleaseNow is like [Lease.Release], but ignores [HoldAtLeast]. Use it if the work has failed, so that another host
@@ -90,7 +95,8 @@ func (l *Lease) ReleaseNow() error {
 
 func (l *Lease) delete() error {
 	l.end()
-	return l.client.release(l.granted.ID, l.skipHold.Load())
+	skipHold := l.skipHold.Load()
+	return l.client.release(l.granted.ID, skipHold, l.statedCause(skipHold))
 }
 
 // end is the part of the release that happens in this process.

@@ -71,6 +71,13 @@ func (s *managerFixture) start(runnables ...manager.Runnable) (stop func()) {
 	return cancel
 }
 
+func (s *managerFixture) expectCause(expected string) {
+	s.t.Helper()
+	if cause := voters.FirstCause(s.t, s.name); cause != expected {
+		s.t.Errorf("the cause is %s, and not %s", cause, expected)
+	}
+}
+
 func receive[V any](t *testing.T, channel <-chan V) V {
 	t.Helper()
 	select {
@@ -113,6 +120,7 @@ func TestResignCancelsLeaderRunnablesImmediately(t *testing.T) {
 	if err := receive(t, s.result); !errors.Is(err, quorate.ErrStopped) {
 		t.Fatal(err)
 	}
+	s.expectCause("operator")
 }
 
 func TestFailedRunnableReleasesLease(t *testing.T) {
@@ -125,6 +133,35 @@ func TestFailedRunnableReleasesLease(t *testing.T) {
 	if err := receive(t, s.result); !errors.Is(err, failure) || lease.Err() != quorate.ErrReleased {
 		t.Fatal(err, lease.Err())
 	}
+	s.expectCause("error")
+}
+
+func TestErrorDuringShutdownIsRecordedAsShutdown(t *testing.T) {
+	t.Parallel()
+	s := newManagerFixture(t, ctrl.Options{})
+	leading, begun, end := blockingRunnable()
+	stop := s.start(leading)
+	ctx := receive(t, begun)
+	stop()
+	receive(t, ctx.Done())
+	end <- errors.New("the database is closed")
+	receive(t, s.result)
+	s.expectCause("shutdown")
+}
+
+func TestShutdownAfterFailedRunnableIsRecordedAsError(t *testing.T) {
+	t.Parallel()
+	s := newManagerFixture(t, ctrl.Options{})
+	slow, begun, endSlow := blockingRunnable()
+	failing, _, end := blockingRunnable()
+	stop := s.start(slow, failing)
+	ctx := receive(t, begun)
+	end <- errors.New("broken")
+	receive(t, ctx.Done())
+	stop()
+	endSlow <- nil
+	receive(t, s.result)
+	s.expectCause("error")
 }
 
 func TestLeaseStaysHeldAfterShutdownTimeout(t *testing.T) {

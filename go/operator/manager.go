@@ -69,6 +69,8 @@ func AlsoHoldLease() Option {
 //   - At a handover, or if renewals fail, all runnables are cancelled at once, and Start returns [quorate.ErrStopped].
 //   - If runnables still run at the lease's hard deadline, the process exits with code 75 ([quorate.ExitAtEnd]).
 //   - If runnables still run after GracefulShutdownTimeout, Start returns an error, and the lease has to expire.
+//
+// The history records a shutdown if Start's context is cancelled, and an error if a runnable has failed before that.
 func NewManager(config *rest.Config, options manager.Options, more ...Option) (manager.Manager, error) {
 	var s settings
 	for _, option := range more {
@@ -103,7 +105,7 @@ func NewManager(config *rest.Config, options manager.Options, more ...Option) (m
 	if m.Manager, err = manager.New(config, m.overrideOptions(options)); err != nil {
 		return nil, err
 	}
-	if err := m.Add(onStop(func() { m.stop(errStopRequested) })); err != nil {
+	if err := m.Add(onStop(func() { m.stopFor(errStopRequested) })); err != nil {
 		return nil, err
 	}
 	if s.alsoHoldLease && !hasNoAgent {
@@ -133,6 +135,8 @@ type electedManager struct {
 	cancelRunnables context.CancelFunc
 
 	isStarted atomic.Bool
+	// The context of Start, which sets it before anything runs.
+	startCtx context.Context
 	// lease is set once elected, for the release. leading exposes the same lease to the runnables, and is set only once
 	// the Kubernetes Lease of AlsoHoldLease is held too.
 	lease, leading atomic.Pointer[quorate.Lease]
@@ -220,8 +224,25 @@ func (m *electedManager) abort(cause error) {
 	if m.running.Err() == nil {
 		m.logger.Info("stopping the manager", "cause", cause.Error())
 	}
-	m.stop(cause)
+	m.stopFor(cause)
 	m.cancelRunnables()
+}
+
+// stopFor stops the manager, and records why its leadership ends.
+func (m *electedManager) stopFor(cause error) {
+	m.recordCause()
+	m.stop(cause)
+}
+
+// recordCause records the cancellation of Start's context. A manager that stops without it has failed, unless the lease
+// has told it to stop. The lease keeps the first cause.
+func (m *electedManager) recordCause() {
+	lease := m.lease.Load()
+	if lease == nil {
+		return
+	}
+	lease.Context().Value(key.RecordCancellation{}).(func(context.Context))(m.startCtx)
+	lease.Fail()
 }
 
 // errStopRequested is the cause if the caller of Start, or the inner manager, requested the stop.
@@ -233,7 +254,8 @@ func (m *electedManager) Start(ctx context.Context) error {
 	if m.isStarted.Swap(true) {
 		return errors.New("manager already started")
 	}
-	defer context.AfterFunc(ctx, func() { m.stop(errStopRequested) })()
+	m.startCtx = ctx
+	defer context.AfterFunc(ctx, func() { m.stopFor(errStopRequested) })()
 	if m.client == nil {
 		// Bypass client-go, which would log that it has acquired a lease.
 		m.campaign()
@@ -285,6 +307,8 @@ func (m *electedManager) release() {
 	if lease == nil {
 		return
 	}
+	// The election may have been won just as the manager began to stop.
+	m.recordCause()
 	// Release the Kubernetes Lease first, so that the next leader finds it free.
 	if err := m.kubeLease.release(); err != nil {
 		m.logger.Error(err, "cannot release the Kubernetes Lease; it will expire")

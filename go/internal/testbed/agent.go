@@ -4,6 +4,7 @@ package testbed
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -80,6 +81,22 @@ func (v *Voters) command(t T, network *Network, arguments []string) []string {
 func (v *Voters) Quorate(t T, arguments ...string) *Process {
 	t.Helper()
 	return Start(t, nil, v.command(t, new(Network), arguments)...)
+}
+
+// FirstCause waits until the first leadership of an election has ended, and returns the kind of its cause.
+func (v *Voters) FirstCause(t T, election string) string {
+	t.Helper()
+	var history []struct{ Cause struct{ Kind string } }
+	Eventually(t, "the end of a leadership in the history", func() bool {
+		command := v.Quorate(t, "history", "--election", election, "--output", "json", "--log-level", "error")
+		// On a busy machine, the voters may not respond in time.
+		if command.Wait(t) != "exit status 0" {
+			return false
+		}
+		Check(t, json.Unmarshal([]byte(command.Output()), &history))
+		return len(history) > 0 && history[0].Cause.Kind != ""
+	})
+	return history[0].Cause.Kind
 }
 
 // Agent is a `quorate agent`.

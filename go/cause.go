@@ -1,0 +1,50 @@
+package quorate
+
+import (
+	"context"
+	"errors"
+)
+
+// cause is the reason that a release gives for the end of a leadership (docs/reference/churn.md).
+type cause string
+
+const (
+	noCause       cause = ""
+	causeShutdown cause = "shutdown"
+	causeError    cause = "error"
+)
+
+// Fail reports that the work has failed. Call it before [Lease.Release], and not during your program's shutdown. The
+// history and the churn alert then name an error as the cause. [Client.Lead] calls it if its work returns an error.
+//
+// Fail stops no work, releases nothing, and delays no campaign. It has no effect on a lock, or once the work has been
+// told to stop.
+func (l *Lease) Fail() {
+	if l.Err() == nil {
+		l.offerCause(causeError)
+	}
+}
+
+// recordCancellation records why the program has cancelled ctx to stop the work, unless ctx is not done.
+func (l *Lease) recordCancellation(ctx context.Context) {
+	switch err := context.Cause(ctx); {
+	case errors.Is(err, context.Canceled):
+		l.offerCause(causeShutdown)
+	case err != nil:
+		// Programs use their own errors both for failures and for signals, so this one proves neither.
+		l.offerCause(noCause)
+	}
+}
+
+// offerCause keeps only the first cause, because a later error may be a consequence of the stop.
+func (l *Lease) offerCause(offered cause) { l.cause.CompareAndSwap(nil, &offered) }
+
+// statedCause returns the cause to send with the release.
+func (l *Lease) statedCause(skipHold bool) cause {
+	recorded := l.cause.Load()
+	// The agent of Quorate 0.10.0 responds to a cause with 400 while a hold keeps the name.
+	if recorded == nil || !l.request.isCampaign() || l.request.HoldMs > 0 && !skipHold {
+		return noCause
+	}
+	return *recorded
+}
