@@ -214,11 +214,15 @@ UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)
 test-python: PROFILE = dev
 test-python: WHEELS = target/python
 test-python: ## the Python package: types, style, tests with real servers and packages (FULL=yes: also its installation from source)
-	@scripts/tools.sh cpython rust redis neighbours resources python maturin
+	@scripts/tools.sh cpython rust redis neighbours resources python maturin golang
 	@$(MAKE) --no-print-directory wheel PROFILE='$(PROFILE)' WHEELS='$(WHEELS)'
 	$(BUILD)
+	cargo build --locked --profile test --example cause-worker
 	@scripts/dependencies.sh put
 	$(UNPACK)
+	! "$$(go -C go env GOROOT)/bin/gofmt" -l python/tests/workers | grep .
+	go -C go vet ../python/tests/workers/worker.go
+	go -C go build -buildvcs=false -o ../target/python/cause-worker ../python/tests/workers/worker.go
 	cd python && ../.tools/python-tests/bin/ruff format --check && ../.tools/python-tests/bin/ruff check
 	cd python && PYTHONPATH="$(CURDIR)/.tools/python-tests" ../.tools/python-tests/python -m mypy
 	.tools/python-tests/bin/ruff check --config python/pyproject.toml --line-length 135 $(TYPED_SCRIPTS)
