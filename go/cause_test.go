@@ -5,6 +5,9 @@ package quorate_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -80,6 +83,33 @@ func TestFailAfterStopKeepsCause(t *testing.T) {
 	lease.Fail()
 	testbed.Check(t, lease.Release())
 	expectCause(t, name, "operator")
+}
+
+// The agent would take an earlier release for a resignation, although its voters are at fault.
+func TestReleaseAfterMissedRenewalFollowsSoftDeadlineOfAgent(t *testing.T) {
+	ctx, name := setUp(t)
+	const stopIn = 5 * time.Second
+	granted, deleted := make(chan time.Time, 1), make(chan time.Time, 1)
+	routes := http.NewServeMux()
+	routes.HandleFunc("POST /leases", func(w http.ResponseWriter, _ *http.Request) {
+		granted <- time.Now()
+		fmt.Fprintf(w, `{"id": "1", "stopInMs": %d, "endsInMs": 60000}`, stopIn.Milliseconds())
+	})
+	routes.HandleFunc("DELETE /leases/1", func(http.ResponseWriter, *http.Request) { deleted <- time.Now() })
+	agent := httptest.NewServer(routes)
+	defer agent.Close()
+
+	lease := mustAcquire(t)(connect(t, quorate.Config{Address: agent.Listener.Addr().String()}).Campaign(ctx, name))
+	// The agent's deadline counts from its receipt of the request, which a busy machine may delay at will.
+	earliest := (<-granted).Add(stopIn)
+	<-lease.Context().Done()
+	if time.Until(earliest) > 200*time.Millisecond {
+		t.Skip("the request was too slow")
+	}
+	testbed.Check(t, lease.Release())
+	if early := earliest.Sub(<-deleted); early > 0 {
+		t.Error("released too early by ", early)
+	}
 }
 
 // Other goroutines of the work may still run.

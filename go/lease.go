@@ -95,6 +95,7 @@ func (l *Lease) ReleaseNow() error {
 
 func (l *Lease) delete() error {
 	l.end()
+	l.waitForStopOfAgent()
 	skipHold := l.skipHold.Load()
 	return l.client.release(l.granted.ID, skipHold, l.statedCause(skipHold))
 }
