@@ -170,7 +170,8 @@ fn label_counts_as_candidate() {
 
 #[test]
 fn label_is_no_candidate_without_an_injector() {
-    let cluster = Cluster::with_values("alone", &["--set=injector.enabled=false,workloadPolicy.enabled=true"]);
+    let cluster =
+        Cluster::with_values("alone", &["--set=injector.enabled=false,workloadPolicy.enabled=true"]);
     let original = workload("Deployment", "a");
     cluster.start(&injected(&original, &[]));
     cluster.assert_refused(&original, REMOVAL);
