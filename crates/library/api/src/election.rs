@@ -3,6 +3,7 @@
 use std::fmt;
 use std::future::pending;
 use std::pin::pin;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -71,6 +72,8 @@ pub(super) struct SharedElection {
     pub(super) slot: LeadershipSlot,
     /// The limit of the leadership that the program has, if any.
     pub(super) limit: Mutex<Option<HoldLimit>>,
+    /// The latest term whose work has failed before it was told to stop, or else 0.
+    pub(super) failed_term: AtomicU64,
     /// Why the election's task failed, if it did.
     pub(super) ended: Arc<OnceLock<String>>,
     pub(super) shutdown: CancellationToken,
@@ -98,6 +101,7 @@ impl Election {
             control: joined.task.control.clone(),
             slot: LeadershipSlot::new(),
             limit: Mutex::default(),
+            failed_term: AtomicU64::new(0),
             ended: Arc::default(),
             shutdown: CancellationToken::new(),
             node: joined.node.clone(),

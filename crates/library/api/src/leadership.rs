@@ -73,8 +73,6 @@ struct LeadershipGuard {
     term: Term,
     inner: Arc<SharedElection>,
     is_resigned: AtomicBool,
-    /// Whether the work has failed before it was told to stop.
-    has_failed: AtomicBool,
     /// The latest end of the validity that [`Leadership::remaining`] has reported.
     promised: Mutex<Option<Moment>>,
     /// The task that enforces `hold_at_most` or `heartbeat_timeout`.
@@ -87,7 +85,6 @@ impl Leadership {
             term,
             inner,
             is_resigned: AtomicBool::new(false),
-            has_failed: AtomicBool::new(false),
             promised: Mutex::default(),
             limit_timer: OnceLock::new(),
         };
@@ -275,7 +272,8 @@ impl Leadership {
 
     /// Ends this leadership on the program's request. `cause` counts unless the work has failed.
     pub(super) fn give_up(&self, cause: Cause) {
-        self.guard.inner.give_up(self.guard.term, self.guard.error_or(cause));
+        self.guard.fail_if_panicking();
+        self.guard.inner.give_up(self.guard.term, cause);
     }
 
     /// The state of the election, which outlives all clones of this leadership.
@@ -322,17 +320,14 @@ impl LeadershipGuard {
 
     fn fail(&self) {
         if self.work_deadline().is_some() {
-            self.has_failed.store(true, Ordering::SeqCst);
+            self.inner.failed_term.store(self.term, Ordering::SeqCst);
         }
     }
 
-    /// The cause with which the program ends this leadership now: an error if the work has failed or panics, and
-    /// otherwise `cause`.
-    fn error_or(&self, cause: Cause) -> Cause {
+    fn fail_if_panicking(&self) {
         if thread::panicking() {
             self.fail();
         }
-        if self.has_failed.load(Ordering::SeqCst) { Cause::Error } else { cause }
     }
 
     /// The end of the validity that the program is told, capped by the leadership's limit.
@@ -365,8 +360,14 @@ impl SharedElection {
     /// gone.
     pub(super) fn give_up(&self, term: Term, cause: impl Into<EndCause>) {
         // In this order, because the work may wake and read or pass a cause at once.
-        self.control.end(term, cause);
+        self.end(term, cause.into());
         self.slot.end(term, EndReason::Resigned);
+    }
+
+    /// Asks the election to end `term` because of `cause`, or because of an earlier error of the work.
+    fn end(&self, term: Term, cause: EndCause) {
+        let has_failed = self.failed_term.load(Ordering::SeqCst) == term;
+        self.control.end(term, if has_failed { Cause::Error.into() } else { cause });
     }
 
     /// Returns the reason when the work of this leadership must stop, or `None` once the last clone is
@@ -399,7 +400,7 @@ impl SharedElection {
 
 impl Drop for LeadershipGuard {
     fn drop(&mut self) {
-        let cause = self.error_or(Cause::Resigned);
+        self.fail_if_panicking();
         let is_resigned = self.is_resigned.load(Ordering::SeqCst);
         let promised = *self.promised.lock();
         let release = self.inner.remove_limit(self.term).map(HoldLimit::release);
@@ -408,7 +409,7 @@ impl Drop for LeadershipGuard {
         let until = promised.into_iter().chain(claimed).reduce(Moment::latest);
         // Call `end` first: after `mark_dropped` another campaign may begin, and a later `end` would stop
         // that campaign.
-        self.inner.control.end(self.term, cause);
+        self.inner.end(self.term, Cause::Resigned.into());
         if is_resigned {
             self.inner.control.expect_release();
         }
