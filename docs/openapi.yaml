@@ -876,7 +876,7 @@ components:
         afterRelease: { type: boolean, description: "True if the previous leader is known to have released its lease." }
         expiredTerm: { $ref: "#/components/schemas/Term", description: "The previous leader's term, if its lease expired." }
         address: { type: string, description: "The leader's `advertise` address." }
-        started: { type: string, format: date-time, description: "When Quorate started in the leader's process, in microseconds. It tells the processes of one host or pod apart." }
+        started: { type: string, format: date-time, description: "When Quorate started in the leader's process, or when an agent's client asked for the lease, in microseconds. It tells the processes of one host or pod apart." }
         failure: { type: string, description: "Which health check, probe or hook failed, as a message for people." }
         cause: { $ref: "#/components/schemas/Cause" }
         explanation: { type: string, description: "The cause as a sentence for people, as in `quorate history`. The wording may change." }

@@ -184,7 +184,7 @@ TABLE = [
     Row(
         "SIGKILL in shutdown", kill_command_during_shutdown, ("exec",), "shutdown", {"pod": "eviction", "rollout": None}
     ),
-    Row("deploy of workers", deploy_workers, LIBRARIES, "shutdown", SHUTDOWN, ends=WORKERS),
+    Row("deploy of workers", deploy_workers, PROGRAMS, "shutdown", SHUTDOWN, ends=WORKERS),
     Row("shutdown", shut_down, WAYS, "shutdown", SHUTDOWN),
     Row(
         "error after shutdown",

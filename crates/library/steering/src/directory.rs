@@ -16,7 +16,8 @@ use quorate_proto::Moment;
 use quorate_redis::{MAX_SLOTS, check_election, slot_name, without_slot};
 use quorate_runtime::{
     Absence, CandidateControl, CandidateInfo, ElectionHandle, ElectionProgress, ElectionTask, ElectionView,
-    FailureCause, MetricEvent, MetricsSink, Resigner, Verifier, WorkEvent, WorkHandle,
+    FailureCause, MetricEvent, MetricsSink, ProcessStart, Resigner, SteeringHandle, Verifier, WorkEvent,
+    WorkHandle,
 };
 use tokio::sync::watch;
 
@@ -46,6 +47,7 @@ pub struct ElectionEntry {
     /// The election's progress, for callers that wait for a handover.
     pub progress: watch::Receiver<ElectionProgress>,
     control: CandidateControl,
+    steering: SteeringHandle,
     roster: watch::Receiver<Roster>,
 }
 
@@ -70,6 +72,12 @@ impl ElectionEntry {
         }
         let Some(leader) = view.leader(now) else { return LeaderWork::default() };
         LeaderWork::published(self.roster.borrow().present(now), self.name(), &leader)
+    }
+
+    /// Records when the client for which an agent campaigns now has asked for the lease. The history tells the agent's
+    /// clients apart by that time, as it does processes by their start.
+    pub fn set_client_start(&self, wall_us: u64) {
+        self.steering.set_process_start(ProcessStart::from_micros(wall_us));
     }
 
     /// The election's name.
@@ -165,6 +173,7 @@ impl Directory {
             switchovers,
             progress: election.control.progress(),
             control: election.control.clone(),
+            steering: election.steering_handle(),
             roster: self.shared.roster.subscribe(),
         });
         self.list(Arc::clone(&entry));

@@ -69,8 +69,8 @@ impl Campaigns {
         ttl: Duration,
         wait: Option<Duration>,
     ) -> Result<(Leadership, CandidateGuard), Refusal> {
-        let started_at = clock::now().at;
-        let left = || wait.map(|limit| limit.saturating_sub(clock::now().at.observer_elapsed(started_at)));
+        let started = clock::now();
+        let left = || wait.map(|limit| limit.saturating_sub(clock::now().at.observer_elapsed(started.at)));
         let mut guard =
             with_optional_timeout(wait, self.candidate_mutex(name).lock_owned()).await.ok_or_else(|| {
                 let message =
@@ -85,6 +85,7 @@ impl Campaigns {
             none => none.insert(self.start(host, name, ttl)?),
         };
         candidate.keep_alive_task = None;
+        candidate.entry.set_client_start(started.wall_us);
 
         let is_resigned = with_optional_timeout(left(), self.directory.wait_while_resigned(&candidate.entry))
             .await

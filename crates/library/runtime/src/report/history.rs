@@ -46,6 +46,8 @@ pub struct EndedTerm {
     /// The operator who requested the end.
     pub(crate) by: Option<String>,
     pub(crate) run: RunResult,
+    /// An agent may have another client by the time that the entry of the term's beginning is made.
+    pub(crate) started: Option<ProcessStart>,
 }
 
 /// One leadership. The JSON of this struct is the format at the voters.
@@ -157,7 +159,8 @@ impl HistoryEntry {
     }
 
     /// Records the end of this process's own leadership.
-    pub fn record_end(&mut self, EndedTerm { to_us, word, cause, by, run, .. }: &EndedTerm) {
+    pub fn record_end(&mut self, EndedTerm { to_us, word, cause, by, run, started, .. }: &EndedTerm) {
+        self.started = *started;
         self.to = Some(WallTime::from_micros(*to_us));
         self.ended = Some((*word).to_owned());
         self.recorded_cause = Some(cause.clone());

@@ -154,14 +154,19 @@ fn decision_deadline(tenure: &HistoryEntry, next: Option<&HistoryEntry>) -> Opti
     Some(end_time(tenure)? + DECISION_TIMEOUT).max(next.map(|next| next.from.since_1970()))
 }
 
-/// Whether the process of `tenure` soon leads again, so that no rollout has replaced its pod. In a quick loop of
-/// resignations no pod starts, and the entries leave the history before [`DECISION_TIMEOUT`] has passed.
+/// Whether the pod of `tenure` soon leads again, so that no rollout has replaced it. In a quick loop of resignations no pod
+/// starts, and the entries leave the history before [`DECISION_TIMEOUT`] has passed.
+///
+/// Another worker that was already waiting proves nothing, because it takes over also while its pod is being stopped.
 fn leads_again(tenure: &HistoryEntry, stop: Duration, later: &[HistoryEntry]) -> bool {
+    let is_waiting_worker = |one: &HistoryEntry| {
+        one.started != tenure.started && one.started.is_some_and(|started| started.time().since_1970() < stop)
+    };
     later
         .iter()
         .take_while(|one| one.revision == tenure.revision)
         .find(|one| {
-            (&one.identity, &one.cluster, one.started) == (&tenure.identity, &tenure.cluster, tenure.started)
+            one.identity == tenure.identity && one.cluster == tenure.cluster && !is_waiting_worker(one)
         })
         .is_some_and(|again| again.from.since_1970() <= stop + DECISION_TIMEOUT)
 }

@@ -389,6 +389,14 @@ fn next_worker_of_stopping_pod_does_not_disprove_rollout() {
     assert_eq!(starts(&[("a1", 0), ("b1", 40)], 60).is_rollout(&history, 0), Some(true));
 }
 
+/// Each request of an agent's client has a new start.
+#[test]
+fn worker_that_starts_after_the_stop_disproves_rollout() {
+    let in_pod = |tenure| HistoryEntry { revision: Some("a".to_owned()), ..tenure };
+    let history: Vec<_> = [deploy(1, 0, 50), deploy(1, 52, 53)].concat().into_iter().map(in_pod).collect();
+    assert_eq!(starts(&[("a1", 0)], 60).is_rollout(&history, 0), Some(false));
+}
+
 #[test]
 fn error_counts_on_host_and_in_pod_unless_rollout() {
     let counts = |revision: Option<&str>, rollout| {

@@ -119,7 +119,7 @@ pub(crate) fn explain(cause: &Cause, by: Option<&str>, rollout: Option<bool>) ->
         }
         Cause::Lapsed => "unknown: the lease was not renewed in time, and the leader did not record why",
         Cause::ClientLate => "the agent's client stalled, or did not renew in time for another reason",
-        Cause::ClientSilent => "the agent's client stopped renewing: it was killed, or it stalled",
+        Cause::ClientSilent => "the agent's client stopped renewing: it crashed, was killed, or stalled",
         Cause::ContainerKilled => {
             "the leader's container was killed, or Quorate in it, for example for lack of memory"
         }

@@ -13,7 +13,7 @@ pub(super) fn decode(entry: &HistoryEntry, word: &str) -> Cause {
     match (&entry.recorded_cause, word) {
         (Some(Cause::Work { failure: FailureCause::HeldTooLong }), "interrupted") => Cause::HeldTooLong,
         // Quorate 0.10.0 has stored the work's failure also if a shutdown has followed.
-        (Some(Cause::Work { .. }), "shutdown") => Cause::Shutdown,
+        (None | Some(Cause::Work { .. }), "shutdown") => Cause::Shutdown,
         (Some(cause), _) => cause.clone(),
         (None, "lapsed") if entry.cut_off.as_deref() == Some(CONTAINER_KILLED) => Cause::ContainerKilled,
         (None, "lapsed") => Cause::Lapsed,
@@ -24,7 +24,6 @@ pub(super) fn decode(entry: &HistoryEntry, word: &str) -> Cause {
             failure.or(exit).unwrap_or(FailureCause::Other).into()
         }
         (None, "unready") => Cause::Unready,
-        (None, "shutdown") => Cause::Shutdown,
         (None, "interrupted") => Cause::Interrupted,
         (None, "resigned") if entry.exit_code == Some(0) => Cause::Exited,
         (None, "resigned") => Cause::Resigned,

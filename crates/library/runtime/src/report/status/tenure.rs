@@ -64,7 +64,8 @@ pub struct Tenure {
     /// The leader's address, which tells leaders with the same name apart.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
-    /// When Quorate started in the leader's process, which tells the processes of one host or pod apart.
+    /// When Quorate started in the leader's process, which tells the processes of one host or pod apart. For the client
+    /// of an agent, when it asked for the lease.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub started: Option<String>,
     /// Which health check, probe or hook of the leader's work failed, as a message for people.

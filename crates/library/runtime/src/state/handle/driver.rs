@@ -326,7 +326,17 @@ fn ended_term(view: &ElectionView, claim: &Claim, now: Now, reason: EndReason, e
     let ended_at = last_alive.map_or(claim.until, |at| at.earliest(claim.until));
     let late_us = u64::try_from(now.at.observer_elapsed(ended_at).as_micros()).unwrap_or(u64::MAX);
     let to_us = now.wall_us.saturating_sub(late_us);
-    EndedTerm { term, from_us: claim.since_wall_us, to_us, word, cause, by, run: view.work.run_result(term) }
+    let run = view.work.run_result(term);
+    EndedTerm {
+        term,
+        from_us: claim.since_wall_us,
+        to_us,
+        word,
+        cause,
+        by,
+        run,
+        started: view.steering.started,
+    }
 }
 
 #[cfg(test)]

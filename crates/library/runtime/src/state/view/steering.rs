@@ -22,7 +22,7 @@ pub struct SteeringState {
     pub past_pauses: Box<[Pause]>,
     /// The history as last read from the voters, oldest first. Shared, so that a copy of the view stays cheap.
     pub history: Arc<[HistoryEntry]>,
-    /// When this process started.
+    /// When this process started, or when the present client of an agent began to campaign.
     pub started: Option<ProcessStart>,
     pub(crate) other_clusters: OtherClusterCandidates,
     /// A term, and how long the election had no leader before that term.
