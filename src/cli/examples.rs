@@ -98,7 +98,15 @@ fn instructions(page: &str) -> Vec<String> {
     let blocks = page.split("```").skip(1).step_by(2).filter_map(|block| block.strip_prefix("sh\n"));
     let text = page.split_whitespace().collect::<Vec<_>>().join(" ").replace("Run `", "run `");
     let inline = text.split(" run `").skip(1).filter_map(|rest| rest.split('`').next());
-    blocks.flat_map(lines).chain(inline.map(str::to_owned)).collect()
+    blocks.map(with_numbers).flat_map(|block| lines(&block)).chain(inline.map(str::to_owned)).collect()
+}
+
+/// Expands the variables to which a shell block assigns a number.
+fn with_numbers(block: &str) -> String {
+    let assignments = block.lines().filter_map(|line| line.split_once('='));
+    assignments
+        .filter(|(_, value)| value.parse::<u32>().is_ok())
+        .fold(block.to_owned(), |block, (name, value)| block.replace(&format!("${name}"), value))
 }
 
 /// The words of each command in a line of shell. Text in quotes stays in one word.

@@ -204,7 +204,7 @@ impl<'a> ProbeSchedule<'a> {
             waited_s = MAX_LIVENESS_WAIT.as_secs(),
             "the liveness probe has not passed yet: the trial no longer waits for it"
         );
-        pending().await
+        pending::<()>().await;
     }
 
     /// An unknown result counts as a pass, because the kubelet restarts no container for it.
