@@ -88,7 +88,8 @@ fn hung_status_file_expires_lease_and_candidate_recovers() {
         recover(&fixture, "status.one");
         eventually("it leads again", || count(&one.log(), "elected") > 1);
         assert_eq!((one.code("/livez"), count(&one.log(), "no longer stuck")), (200, 1));
-        eventually("the history says why", || one.status()["history"][0]["cause"]["kind"] == "stuck");
+        eventually("the history says why", || one.status()["history"][0]["cause"]["kind"] == "statusFile");
+        assert_eq!(one.status()["history"][0]["ended"], "lapsed");
     }
 }
 
@@ -258,6 +259,9 @@ fn assert_unkillable_process_expires_lease(name: &str, isolation: [&str; 2], is_
     assert_eq!(count(&one.log(), "releasing"), 0);
     freezer.thaw();
     eventually("it is alive again", || one.code("/livez") == 200);
+    if !is_set {
+        eventually("the history says why", || fixture.history()[0]["cause"]["kind"] == "stuck");
+    }
 }
 
 #[test]
