@@ -10,6 +10,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use pyo3::panic::PanicException;
 use pyo3::prelude::*;
+use pyo3::{PyTraverseError, PyVisit};
 
 /// Wraps an iterator or an asynchronous iterator, and reports the exception that leaves its loop.
 #[pyclass(frozen, weakref)]
@@ -40,6 +41,13 @@ impl Loop {
 
     fn __anext__(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         self.iterator.call_method0(py, "__anext__")
+    }
+
+    /// Lets the garbage collector free the loop of an abandoned task, which releases its leadership.
+    #[expect(clippy::needless_pass_by_value, reason = "PyO3 requires this signature")]
+    fn __traverse__(&self, visit: PyVisit<'_>) -> Result<(), PyTraverseError> {
+        visit.call(&self.iterator)?;
+        visit.call(&self.on_error)
     }
 
     /// Passes on a generator's `close` and `throw`, which `yield from` calls.

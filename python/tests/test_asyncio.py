@@ -205,6 +205,24 @@ def test_block_can_exit_in_another_task(voters: quorate.Voters) -> None:
     asyncio.run(main())
 
 
+def test_closed_event_loop_leaks_no_leadership(voters: quorate.Voters) -> None:
+    election = voters.election("abandoned")
+
+    async def work(elected: asyncio.Event) -> None:
+        async for leadership in election:
+            async with leadership:
+                elected.set()
+                await asyncio.sleep(60)
+
+    loop, elected = asyncio.new_event_loop(), asyncio.Event()
+    task = loop.create_task(work(elected))
+    loop.run_until_complete(asyncio.wait_for(elected.wait(), 30))
+    loop.close()
+    del task
+    gc.collect()
+    voters.lock("abandoned", wait=5).acquire().release()
+
+
 @pytest.mark.parametrize("is_waiting", [True, False])
 def test_closed_event_loop_leaks_no_lock(voters: quorate.Voters, is_waiting: bool) -> None:
     name = f"ended-{is_waiting}"
