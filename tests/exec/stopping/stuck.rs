@@ -137,6 +137,9 @@ fn stale_status_file_gives_up_leadership_until_writable() {
         eventually("the other leads", || two.leads());
         assert_stuck(&one, "statusFile hangs or fails");
         assert_eq!(count(&one.log(), "handing over: the deadline in the status file"), 1);
+        eventually("the status names the file", || {
+            one.status()["candidates"].to_string().contains("it cannot write its status file")
+        });
         assert_eq!(two.terminate().0, Some(0));
         throughout(TTL * 3 / 2, || assert_eq!(count(&one.log(), "elected"), 1, "it campaigns"));
         fs::remove_file(fixture.path(fault)).unwrap();

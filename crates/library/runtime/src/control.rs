@@ -177,6 +177,12 @@ impl CandidateControl {
         self.inbox.cause_of(term)
     }
 
+    /// Like [`Self::cause_of`], for the present or the last leadership.
+    #[must_use]
+    pub fn latest_cause(&self) -> Option<Cause> {
+        self.inbox.latest_cause()
+    }
+
     /// Keeps the candidate out of the election like [`Self::stop_campaigning`], whatever its owner asks for.
     /// `None` ends that.
     pub fn set_absence(&self, absence: Option<Absence>) {

@@ -101,7 +101,7 @@ async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> Result
     leases.delete(id, ends_min_hold == Some(true), cause.unwrap_or(Cause::Resigned)).await;
     if !is_cause_known {
         return Err(Refusal::bad_request(
-            "the query must have cause=shutdown, cause=error or no cause. The work counts as ended without a reason",
+            "the query must have cause=shutdown, cause=error or no cause. The lease ends all the same, but no reason is recorded",
         ));
     }
     // Refuse an invalid query only while `holdAtLeastMs` keeps the lease. Otherwise the query makes no

@@ -61,6 +61,11 @@ impl CauseSlot {
         self.kept.as_ref().filter(|_| self.term == Some(term)).map(|kept| kept.cause.clone())
     }
 
+    /// The cause that counts for the present or the last leadership.
+    pub(super) fn latest(&self) -> Option<Cause> {
+        self.cause_of(self.term?)
+    }
+
     /// Ends the leadership, and returns the cause that counts.
     pub(super) fn end(&mut self) -> Option<EndCause> {
         self.is_leading = false;

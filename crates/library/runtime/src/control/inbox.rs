@@ -115,6 +115,10 @@ impl Inbox {
         self.0.lock().causes.cause_of(term)
     }
 
+    pub(crate) fn latest_cause(&self) -> Option<Cause> {
+        self.0.lock().causes.latest()
+    }
+
     pub(crate) fn absence(&self) -> Option<Absence> {
         self.0.lock().absence
     }

@@ -1,7 +1,7 @@
 //! Why a candidate could not lead now.
 
 use quorate_proto::Moment;
-use quorate_runtime::{Absence, CandidateControl, CooldownCause, ElectionView, InertReason, Phase};
+use quorate_runtime::{Absence, CandidateControl, Cause, CooldownCause, ElectionView, InertReason, Phase};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Obstacle {
@@ -16,6 +16,7 @@ pub(super) enum Obstacle {
     CommandEnded,
     Resigned,
     StatusFileLapsed,
+    StatusFileUnwritable,
     WithdrawnFromSet,
     NoQuorum,
     VotersTooSlow,
@@ -29,8 +30,12 @@ impl Obstacle {
         is_past_startup: bool,
         now: Moment,
     ) -> Option<Self> {
-        if let Some(reason) = view.inert_reason() {
-            return Some(Self::Inert(reason));
+        match view.inert_reason() {
+            Some(InertReason::Stuck) if control.latest_cause() == Some(Cause::StatusFile) => {
+                return Some(Self::StatusFileUnwritable);
+            }
+            Some(reason) => return Some(Self::Inert(reason)),
+            None => {}
         }
         let work = &view.work;
         match view.phase(now) {
@@ -78,6 +83,7 @@ impl Obstacle {
                 "it was asked to resign, and campaigns again when the time of `resign --for` is over, or after `resign --for 0`"
             }
             Self::StatusFileLapsed => "it could not write its status file, and campaigns again after one TTL",
+            Self::StatusFileUnwritable => "it cannot write its status file, and campaigns again when it can",
             Self::WithdrawnFromSet => {
                 "it has resigned all its elections, is stuck or hangs in one, cannot write its status file, or its worker is unhealthy; its log says which"
             }
