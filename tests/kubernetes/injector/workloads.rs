@@ -176,8 +176,9 @@ fn label_is_no_candidate_without_an_injector() {
     cluster.start(&injected(&original, &[]));
     cluster.assert_refused(&original, REMOVAL);
 
-    let unguarded = workload("Deployment", "b");
-    cluster.start(&unguarded);
+    // The pod policy of a concurrent test would refuse labelled pods, so the former revision keeps its pods.
+    let unguarded = workload("Deployment", "first");
+    cluster.kubectl_with(&["replace"], &unguarded).unwrap();
     cluster.assert_refused(&injected(&unguarded, &["--replicas=3"]), ADDITION);
 }
 
