@@ -46,8 +46,7 @@ impl<'a> Prometheus<'a> {
             namespace.pods("app.kubernetes.io/name=prometheus").iter().any(is_ready)
         });
 
-        let forward = Terminal::new(namespace).block_with("prometheus-operated");
-        Self::forwarded(namespace, &forward.replace("monitoring", &namespace.name))
+        Self::forwarded(namespace, "kubectl port-forward service/prometheus-operated 9090")
     }
 
     /// Follows deploy/examples/README.md, with the image that the nodes have.
@@ -67,7 +66,7 @@ impl<'a> Prometheus<'a> {
         Self::forwarded(namespace, forward)
     }
 
-    /// Runs a `kubectl port-forward` of the manual. The local port comes from the kernel.
+    /// Runs a `kubectl port-forward`. The local port comes from the kernel.
     fn forwarded(namespace: &'a TestNamespace, line: &str) -> Self {
         let line = format!("exec {}", line.replace(" 9090", " :9090"));
         let terminal = Terminal::new(namespace);
