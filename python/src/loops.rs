@@ -44,7 +44,6 @@ impl Loop {
     }
 
     /// Lets the garbage collector free the loop of an abandoned task, which releases its leadership.
-    #[expect(clippy::needless_pass_by_value, reason = "PyO3 requires this signature")]
     fn __traverse__(&self, visit: PyVisit<'_>) -> Result<(), PyTraverseError> {
         visit.call(&self.iterator)?;
         visit.call(&self.on_error)
