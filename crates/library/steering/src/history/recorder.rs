@@ -111,6 +111,7 @@ async fn run_recorder(
 ) {
     let mut buckets = Buckets::default();
     loop {
+        buckets.count_churn();
         is_written.send_replace(buckets.all.values().all(|bucket| bucket.unwritten.is_empty()));
         // A flush interrupts a write that waits for a silent voter: the process may be about to exit.
         let flush = tokio::select! {
@@ -161,6 +162,10 @@ impl Buckets {
             }
             else => {}
         }
+    }
+
+    /// Updates the metrics of churn, after any step or flush that may have read the history.
+    fn count_churn(&mut self) {
         for bucket in self.all.values_mut() {
             bucket.count_churn(&self.pods);
         }

@@ -227,6 +227,12 @@ fn waiter_queues_if_one_voter_shows_a_holder_and_another_fails() {
 
 #[test]
 #[ignore = "tier 3"]
+fn end_that_a_resignation_writes_is_counted_without_a_further_event() {
+    simulate(&["run", "17995920000104", "1"]);
+}
+
+#[test]
+#[ignore = "tier 3"]
 fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
